@@ -160,7 +160,7 @@ func (i *aofImport) run(e *engine.Engine) error {
 // dropUnwanted deletes from the temporary engine the keys that have expired and those that the selection excludes.
 func (i *aofImport) dropUnwanted() (err error) {
 	wanted := i.wanted
-	tx := i.temp.Begin(nil, true, false)
+	tx := i.temp.Begin(engine.Plan{AllKeys: true})
 	defer func() { tx.Commit() }()
 	now := tx.Now()
 	tx.SetNow(replay.NoExpiry) // makes expired keys visible

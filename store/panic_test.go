@@ -134,7 +134,7 @@ func TestPanicInWriteKeepsFiles(t *testing.T) {
 	require.NoError(t, s.Save(ctx))
 	require.NoError(t, types.NewString[string](s, "later").Set(ctx, "good"))
 
-	tx := bridge.Engine(s).BeginKey(engine.KeyOf([]byte("k")))
+	tx := bridge.Engine(s).Begin(engine.Plan{Keys: []engine.Key{engine.KeyOf([]byte("k"))}})
 	require.Panics(t, func() {
 		tx.Guard(func() {
 			_, _ = tx.Delete(engine.KeyOf([]byte("k")))

@@ -43,7 +43,7 @@ func readWhileLocked(t *testing.T, s *store.Store, life types.Expiry) {
 	ctx, h := t.Context(), types.NewString[string](s, "key")
 	_, err := h.SetWith(ctx, "1", types.SetOptions{Expiry: life})
 	require.NoError(t, err)
-	tx := bridge.Engine(s).BeginKey(engine.StringKey(h.Key()).In(bridge.Target(s).DB))
+	tx := bridge.Engine(s).Begin(engine.Plan{Keys: []engine.Key{engine.StringKey(h.Key()).In(bridge.Target(s).DB)}})
 	defer tx.Commit()
 	got := make(chan []any, 1)
 	go func() {

@@ -14,7 +14,7 @@ import (
 func TestDeadlines(t *testing.T) {
 	const now = 1_000_000
 	const bad, negative = -1, -2 // the errors
-	tx := engine.New(engine.Options{}).Begin(nil, true, false)
+	tx := engine.New(engine.Options{}).Begin(engine.Plan{AllKeys: true})
 	defer tx.Commit()
 	tx.SetNow(now)
 	for _, c := range []struct {

@@ -14,7 +14,7 @@
 //
 // A caller begins a transaction with the keys it knows, calls lookups and mutators on the [Tx], and commits:
 //
-//	tx := e.BeginKey(key)
+//	tx := e.Begin(engine.Plan{Keys: []engine.Key{key}})
 //	ent, err := tx.LookupAs(key, engine.List)
 //	...
 //	tx.Commit()

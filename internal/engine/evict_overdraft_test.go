@@ -50,7 +50,7 @@ func holdByUpdate(t *testing.T, e *Engine, n int) func() {
 }
 
 func holdByScript(t *testing.T, e *Engine, n int) func() {
-	tx := e.Begin(nil, false, true)
+	tx := e.Begin(Plan{Undo: true})
 	needStripes(t, tx, n)
 	script, err := tx.BeginLong()
 	require.NoError(t, err)

@@ -144,7 +144,7 @@ func TestHeldLockIsNotEvicted(t *testing.T) {
 		e := newEngine(t, Options{Clock: clock, Stripes: 1, Seed: 1})
 		e.Configure(func(c *Config) { c.Policy = p })
 		set := func(k Key, value []byte) {
-			tx := e.Begin(nil, true, true)
+			tx := e.Begin(Plan{AllKeys: true, Undo: true})
 			require.NoError(t, tx.PutString(k, value, e.Now()+1000))
 			tx.Commit()
 		}
@@ -182,7 +182,7 @@ func TestEvictableSetFollowsChanges(t *testing.T) {
 		formats := []string{"kept%d", "key%d", "queue:{%d}:meta", "queue:{%d}:paused"}
 		pick := func() Key { return key(formats[r.IntN(len(formats))], r.IntN(4)) }
 		for range 2000 {
-			tx := e.Begin(nil, true, true)
+			tx := e.Begin(Plan{AllKeys: true, Undo: true})
 			for range 3 { // a change may fail, because its key is missing or has another type
 				switch k, deadline := pick(), distantDeadline*r.Int64N(2); r.IntN(5) {
 				case 0:

@@ -19,7 +19,7 @@ func TestPrefetchHasNoSideEffects(t *testing.T) {
 		hashes = append(hashes, keys[i].Hash)
 	}
 	change := func(round int) {
-		tx := e.Begin(keys, false, false)
+		tx := e.Begin(Plan{Keys: keys})
 		defer tx.Commit()
 		for i, k := range keys {
 			switch (i + round) % 4 {

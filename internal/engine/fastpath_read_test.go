@@ -118,7 +118,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 		for i := range g.keys {
 			g.begun[i].Store((g.done[i].Load() + 2) &^ 1)
 		}
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(Plan{AllKeys: true})
 		_, err := tx.FlushDB(0)
 		require.NoError(t, err)
 		tx.Commit()
@@ -128,7 +128,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 	case 2: // swap in another database with the same contents
 		g.whole.Lock()
 		defer g.whole.Unlock()
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(Plan{AllKeys: true})
 		for i, k := range g.keys {
 			g.put(tx, k.In(1), i, g.done[i].Load())
 		}
@@ -141,7 +141,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 		require.NoError(t, err)
 	case 5: // roll back a transaction
 		i := r.IntN(len(g.keys))
-		tx := e.Begin([]Key{g.keys[i]}, false, true)
+		tx := e.Begin(Plan{Keys: []Key{g.keys[i]}, Undo: true})
 		_ = tx.PutString(g.keys[i], []byte("never"), 0)
 		tx.Rollback()
 	default:

@@ -338,7 +338,7 @@ func TestSetManyFast(t *testing.T) {
 			for _, p := range pairs {
 				keys = append(keys, p.Key)
 			}
-			tx := e.Begin(keys, false, false)
+			tx := e.Begin(Plan{Keys: keys})
 			defer tx.Commit()
 			for i, p := range pairs {
 				require.NoError(t, tx.PutString(p.Key, p.Value, deadline))

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -114,7 +115,7 @@ func bytesOf(words ...string) (list [][]byte) {
 
 // change runs f as a transaction on the whole store.
 func change(t testing.TB, e *Engine, f func(tx *Tx) error) {
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	err := f(tx)
 	tx.Commit()
 	if err != nil { // Helper costs a stack trace per call
@@ -181,7 +182,7 @@ func checkAccounts(t testing.TB, e *Engine) {
 	t.Helper()
 	counted, accounted := e.Recount()
 	require.Equal(t, counted, accounted, "the accounted memory must match a recount")
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	for db := range e.Databases() {
 		n := 0
@@ -257,4 +258,10 @@ func once(member []byte, score float64) func(*zset.ZSet) ([]byte, float64, bool)
 // attach makes log receive the records of the transactions after tx.
 func attach(tx *Tx, log *recorder) {
 	tx.Attach(tx.eng.Tap(log.sink))
+}
+
+// BeginKey is like BeginKeyCtx, but cannot fail.
+func (e *Engine) BeginKey(k Key) *Tx {
+	tx, _ := beginOne(context.Background(), e.keyScope(k.Hash, false))
+	return tx
 }

@@ -182,7 +182,7 @@ func TestStringsThatGrowAndShrink(t *testing.T) {
 			for _, deadline := range []int64{0, e.Now() + 100_000, e.Now() + 200_000, 0} {
 				before, details := e.Dump(), e.details()
 				for _, commit := range []bool{false, true} {
-					tx := e.Begin([]Key{name}, false, true)
+					tx := e.Begin(Plan{Keys: []Key{name}, Undo: true})
 					require.NoError(t, tx.PutString(name, value, deadline))
 					if commit {
 						tx.Commit()

@@ -17,7 +17,7 @@ func TestRandomEntryIsUniform(t *testing.T) {
 		put(t, e, string(key("k%d", i).B))
 	}
 	counts := map[string]int{}
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	for range 100 * n {
 		ent, err := tx.RandomEntry(0)
@@ -42,7 +42,7 @@ func TestScanGuarantee(t *testing.T) {
 		}
 		size, goal := 0, 0
 		for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-			tx := e.Begin(nil, false, false)
+			tx := e.Begin(Plan{})
 			next, err := tx.Scan(0, cursor, 3, every, func(ent *Entry) { delete(stay, string(ent.Key())) })
 			tx.Commit()
 			require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestScanHidesExpiredKeys(t *testing.T) {
 	putUntil(t, e, "b", clock.ms()-1)
 	var seen []string
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		tx := e.Begin(nil, false, false)
+		tx := e.Begin(Plan{})
 		cursor, _ = tx.Scan(0, cursor, 3, every, func(ent *Entry) { seen = append(seen, string(ent.Key())) })
 		tx.Commit()
 	}
@@ -105,7 +105,7 @@ func TestScanDeletesExpiredKeys(t *testing.T) {
 	put(t, e, "stays")
 	scan := func(fits func([]byte) bool) {
 		for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-			tx := e.Begin(nil, false, false)
+			tx := e.Begin(Plan{})
 			cursor, _ = tx.Scan(0, cursor, 3, fits, func(*Entry) {})
 			tx.Commit()
 		}

@@ -137,7 +137,7 @@ func (e *Engine) mergeLibraries(ctx context.Context, src Libraries, keepExisting
 	if len(src) == 0 {
 		return nil
 	}
-	tx, err := e.BeginCtx(ctx, nil, true, true)
+	tx, err := e.BeginCtx(ctx, Plan{AllKeys: true, Undo: true})
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ func TestLibrariesAreImmutable(t *testing.T) {
 	putLibraries(t, e, "a", "b")
 	was := e.Libraries()
 	require.True(t, was.Same(e.Libraries()))
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 	require.NoError(t, tx.PutLibrary(&Library{"b", nil}))
 	require.False(t, was.Same(tx.Libraries()))
 	require.Same(t, was.Find("a"), tx.Libraries().Find("a"))
@@ -88,7 +88,7 @@ func TestLibrariesAreImmutable(t *testing.T) {
 func TestLibrariesChangeAtCommit(t *testing.T) {
 	e, l := newEngine(t, Options{}), &Library{Name: "lib", Source: []byte("source")}
 	change(t, e, func(tx *Tx) error { return tx.PutLibrary(l) })
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 	err := tx.DropLibraries()
 	own, others := tx.Libraries(), e.Libraries()
 	tx.Commit()

@@ -50,13 +50,13 @@ func (x *testTracker) drain() []string {
 
 // read tracks keys, as a read command does.
 func (x *testTracker) read(e *Engine, keys ...Key) {
-	tx := e.Begin(keys, false, false)
+	tx := e.Begin(Plan{Keys: keys})
 	tx.TrackKeys(&x.Tracker, keys)
 	tx.Commit()
 }
 
 func trackStats(e *Engine) TrackStats {
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	return tx.TrackStats()
 }
@@ -64,7 +64,7 @@ func trackStats(e *Engine) TrackStats {
 // checkTracked compares the tracking counters with a recount.
 func checkTracked(t testing.TB, e *Engine) {
 	t.Helper()
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	var keys, items int64
 	for _, s := range tx.held {
@@ -130,7 +130,7 @@ func TestTrackersMissNoChange(t *testing.T) {
 			read[string(k.B)] = true
 		}
 		before := values(e)
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		for range 1 + r.IntN(4) {
 			require.NoError(t, writer{r, clock.ms()}.mutate(tx))
 		}
@@ -204,7 +204,7 @@ func TestNoLoopWithWaiters(t *testing.T) {
 	}
 	pusher.read(e, k)
 	popper.read(e, k)
-	tx := e.Begin([]Key{k}, false, false)
+	tx := e.Begin(Plan{Keys: []Key{k}})
 	tx.SetTracker(&pusher.Tracker)
 	_, err := tx.ListPush(k, true, []byte("v"))
 	require.NoError(t, err)
@@ -223,7 +223,7 @@ func TestWaiterPopNotifiesPusher(t *testing.T) {
 	k := key("list")
 	pusher := listen(t, e, TrackMode{Broadcast: true, NoLoop: true, Prefixes: []string{""}})
 	push := func() {
-		tx := e.Begin([]Key{k}, false, false)
+		tx := e.Begin(Plan{Keys: []Key{k}})
 		tx.SetTracker(&pusher.Tracker)
 		_, err := tx.ListPush(k, true, []byte("v"))
 		require.NoError(t, err)
@@ -245,7 +245,7 @@ func TestRestartKeepsTracker(t *testing.T) {
 	high, low := keyIn(e, 40), keyIn(e, 3)
 	x.read(e, high, low)
 	other := e.BeginKey(low)
-	tx := e.Begin([]Key{high}, false, true)
+	tx := e.Begin(Plan{Keys: []Key{high}, Undo: true})
 	tx.SetTracker(&x.Tracker)
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	require.ErrorIs(t, tx.PutString(low, []byte("v"), 0), ErrRestart)

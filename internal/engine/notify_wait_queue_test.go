@@ -17,7 +17,7 @@ func parkMove(e *Engine, src, dst Key) *Waiter {
 		}
 		return errOf(tx.ListPush(dst, true, popped...))
 	}}
-	e.Begin([]Key{src, dst}, false, false).Park(w)
+	e.Begin(Plan{Keys: []Key{src, dst}}).Park(w)
 	return w
 }
 

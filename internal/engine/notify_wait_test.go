@@ -18,7 +18,7 @@ func park(e *Engine, keys ...Key) *Waiter {
 		}
 		return ErrEmpty
 	}}
-	e.Begin(keys, false, false).Park(w)
+	e.Begin(Plan{Keys: keys}).Park(w)
 	return w
 }
 
@@ -54,7 +54,7 @@ func TestServingNeedsNoOtherKeys(t *testing.T) {
 		}
 		return ErrEmpty
 	}}
-	e.Begin(w.Keys, false, false).Park(w)
+	e.Begin(Plan{Keys: w.Keys}).Park(w)
 	other := park(e, owned, empty)
 	held := e.BeginKey(owned)
 	tx := e.BeginKey(filled)
@@ -92,7 +92,7 @@ func TestWaitersOfOneTransaction(t *testing.T) {
 func TestRollbackWakesNoWaiter(t *testing.T) {
 	e := newEngine(t, Options{})
 	w := park(e, key("a"))
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 	_, err := tx.ListPush(key("a"), true, []byte("v"))
 	require.NoError(t, err)
 	tx.Rollback()

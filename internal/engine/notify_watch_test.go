@@ -10,7 +10,7 @@ import (
 // stale reports whether EXEC would abort because of w.
 func stale(t testing.TB, e *Engine, w *Watch) bool {
 	t.Helper()
-	tx := e.Begin(w.Keys(), false, true)
+	tx := e.Begin(Plan{Keys: w.Keys(), Undo: true})
 	is, err := tx.Stale(w)
 	tx.Rollback()
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestRollbackDoesNotDirtyWatch(t *testing.T) {
 	e := newEngine(t, Options{})
 	var w Watch
 	require.NoError(t, e.Watch(t.Context(), &w, key("k")))
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 	require.NoError(t, tx.PutString(key("k"), nil, 0))
 	tx.Rollback()
 	require.False(t, stale(t, e, &w))

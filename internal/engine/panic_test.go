@@ -24,7 +24,7 @@ func TestPanicInCommitReleasesLocks(t *testing.T) {
 	e.Attach(e.Tap(func(Record) { panic("bug") }))
 	k := KeyOf([]byte("k"))
 	require.PanicsWithValue(t, "bug", func() {
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		defer tx.End()
 		require.NoError(t, tx.PutString(k, []byte("v"), 0))
 		tx.EndOp()

@@ -10,7 +10,7 @@ import (
 // Apply applies one record atomically, with all stripes held and with the record's time as the transaction's time.
 // If the record is invalid, Apply returns an error and changes nothing.
 func (e *Engine) Apply(rec Record) error {
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 
 	// The record must find the keys that its writer found, even those that have expired since.
 	tx.replaying = true

@@ -109,7 +109,7 @@ func TestLoadAfterReplayFails(t *testing.T) {
 func FuzzLoad(f *testing.F) {
 	s := newScene(&testing.T{}, rand.NewPCG(1, 43))
 	for range 60 {
-		tx := s.e.Begin(nil, true, false)
+		tx := s.e.Begin(Plan{AllKeys: true})
 		_ = s.w.grow(tx)
 		_ = s.w.mutate(tx)
 		tx.Commit()

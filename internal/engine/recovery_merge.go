@@ -196,7 +196,7 @@ func (m *merger) commit(ctx context.Context, groups [][]mergeItem) error {
 			keys = append(keys, item.key)
 		}
 	}
-	tx, err := e.BeginCtx(ctx, keys, false, true)
+	tx, err := e.BeginCtx(ctx, Plan{Keys: keys, Undo: true})
 	for err == nil {
 		tx.Guard(func() { err = m.store(tx, groups) })
 		if err != ErrRestart {

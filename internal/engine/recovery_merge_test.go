@@ -16,7 +16,7 @@ func TestMergeRestartsForBlockedClient(t *testing.T) {
 		k := key("k%d", i)
 		keys[e.stripe(k.Hash).index] = k
 	}
-	e.Begin(keys, false, false).Park(&Waiter{Keys: keys, Kind: List, Try: func(*Tx) error { return ErrEmpty }})
+	e.Begin(Plan{Keys: keys}).Park(&Waiter{Keys: keys, Kind: List, Try: func(*Tx) error { return ErrEmpty }})
 	src := e.NewTemp()
 	putUntil(t, src, string(keys[1].B), 0)
 

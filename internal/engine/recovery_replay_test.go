@@ -21,7 +21,7 @@ func randomRecords(t testing.TB, seed uint64, transactions int) (*Engine, *recor
 	r := rand.New(rand.NewPCG(seed, 61))
 	for range transactions {
 		w := writer{r, clock.ms()}
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		for range 1 + r.IntN(4) {
 			require.NoError(t, w.grow(tx))
 			require.NoError(t, w.mutate(tx))

@@ -178,7 +178,7 @@ func TestSwapDataIsAtomic(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	keys := []Key{key("a"), key("b"), key("c"), key("d"), key("e")}
 	write := func(e *Engine, v []byte) error {
-		tx := e.Begin(keys, false, false)
+		tx := e.Begin(Plan{Keys: keys})
 		defer tx.Commit()
 		for _, k := range keys {
 			if err := tx.PutString(k, v, 0); err != nil {
@@ -193,7 +193,7 @@ func TestSwapDataIsAtomic(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for i := 0; ; i++ {
-			tx := e.Begin(keys, false, false)
+			tx := e.Begin(Plan{Keys: keys})
 			first := string(peek(tx, keys[0]).Bytes())
 			for _, k := range keys {
 				if v := string(peek(tx, k).Bytes()); v != first {

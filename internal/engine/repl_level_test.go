@@ -84,7 +84,7 @@ func useLevel2(tx *Tx) error { return tx.StreamWindow(key("s"), stream.DefaultWi
 
 func TestRollbackKeepsFeatureLevelOfLeader(t *testing.T) {
 	e, _ := newLeader(t)
-	tx := e.Begin(nil, true, true)
+	tx := e.Begin(Plan{AllKeys: true, Undo: true})
 	require.NoError(t, useLevel2(tx))
 	tx.Rollback()
 	require.Equal(t, 1, e.FeatureLevel())

@@ -163,7 +163,7 @@ func (a *Applier) ApplyCtx(ctx context.Context, rec Record) error {
 }
 
 func (a *Applier) apply(ctx context.Context, rec Record) error {
-	tx, err := a.eng.BeginCtx(ctx, []Key{a.firstKey(rec)}, false, true)
+	tx, err := a.eng.BeginCtx(ctx, Plan{Keys: []Key{a.firstKey(rec)}, Undo: true})
 	if err != nil {
 		return err
 	}

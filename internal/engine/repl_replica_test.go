@@ -54,7 +54,7 @@ func readPairs(e *Engine, w writer, over <-chan struct{}) {
 		case <-over:
 			return
 		default:
-			tx := e.Begin([]Key{w.key(), w.key()}, false, false)
+			tx := e.Begin(Plan{Keys: []Key{w.key(), w.key()}})
 			_, _ = tx.LookupNoEffects(w.key())
 			tx.Commit()
 		}
@@ -131,7 +131,7 @@ func TestObserverMatchesJournal(t *testing.T) {
 	close(over)
 	writers.Wait()
 	require.Greater(t, heard, 200)
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	require.Nil(t, e.journal.attached())
 	tx.Commit()
 }

@@ -29,7 +29,7 @@ func digest(t testing.TB, e *Engine) Digest {
 func rebuilt(t *testing.T, e *Engine) *Engine {
 	t.Helper()
 	n := newEngine(t, Options{Stripes: 1, Databases: e.Databases(), Clock: e.Clock(), Replica: true})
-	from, to := e.Begin(nil, true, false), n.Begin(nil, true, false)
+	from, to := e.Begin(Plan{AllKeys: true}), n.Begin(Plan{AllKeys: true})
 	to.replaying = true // keep expired keys
 	for db := range e.counts {
 		for i := range e.stripes {

@@ -47,7 +47,7 @@ func TestForksAreIndependent(t *testing.T) {
 		case 1:
 			clock.advance(7 * time.Millisecond)
 		default:
-			tx := e.Begin(nil, true, true)
+			tx := e.Begin(Plan{AllKeys: true, Undo: true})
 			for range 1 + r.IntN(6) {
 				require.NoError(t, writer{r, clock.ms()}.mutate(tx))
 			}
@@ -99,7 +99,7 @@ func TestSharedMemoryIsNotWritten(t *testing.T) {
 			f, g, before := e.Fork(clocks.System{}), e.Fork(clocks.System{}), e.Dump()
 			defer f.Close()
 			defer g.Close()
-			tx := f.Begin(nil, true, true)
+			tx := f.Begin(Plan{AllKeys: true, Undo: true})
 			require.NoError(t, c.change(tx, k))
 			tx.Rollback()
 			require.Equal(t, before, f.Dump())
@@ -120,7 +120,7 @@ func TestForksInParallel(t *testing.T) {
 	e := newEngine(t, Options{})
 	w := writer{rand.New(rand.NewPCG(5, 5)), e.Now() + time.Hour.Milliseconds()}
 	write := func(e *Engine, w writer) error {
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(Plan{AllKeys: true})
 		defer tx.Commit()
 		return w.mutate(tx)
 	}
@@ -183,7 +183,7 @@ func TestForkDoesNotInheritWaiters(t *testing.T) {
 // bytes.
 func huge(tb testing.TB, n int) *Engine {
 	e := newEngine(tb, Options{})
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	require.NoError(tb, tx.PutString(key("string"), []byte(strings.Repeat("x", 100*n)), 0))
 	for i := range n {

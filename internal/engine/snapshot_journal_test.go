@@ -22,7 +22,7 @@ func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.
 	w := writer{rand.New(rand.NewPCG(seed, 77)), 0}
 	for !over.Load() {
 		w.now = e.Now()
-		tx := e.Begin([]Key{w.key(), w.key()}, w.IntN(20) == 0, true)
+		tx := e.Begin(Plan{Keys: []Key{w.key(), w.key()}, AllKeys: w.IntN(20) == 0, Undo: true})
 		err := w.mutateSome(tx)
 		for errors.Is(err, ErrRestart) {
 			tx = tx.Restart()
@@ -77,7 +77,7 @@ func (w writer) mutateSome(tx *Tx) error {
 func scribble(t *testing.T, f *Engine, seed uint64) {
 	w := writer{rand.New(rand.NewPCG(seed, 78)), f.Now()}
 	for range 60 {
-		tx := f.Begin(nil, true, true)
+		tx := f.Begin(Plan{AllKeys: true, Undo: true})
 		_, _ = w.grow(tx), w.mutate(tx)
 		tx.Commit()
 	}

@@ -185,7 +185,7 @@ func TestSnapshotOfLargeCollectionsUnderWrites(t *testing.T) {
 }
 
 func (e *Engine) rename(k, to Key) error {
-	tx := e.Begin([]Key{k, to}, false, false)
+	tx := e.Begin(Plan{Keys: []Key{k, to}})
 	defer tx.Commit()
 	_, err := tx.Rename(k, to)
 	return err

@@ -12,7 +12,7 @@ import (
 // expiration times of keys and fields and the times in consumer groups back, so that TTLs and idle times stay the same.
 // A time that is closer to the fork's clock than to the origin's is not moved.
 func (e *Engine) Rewind(millis int64) error {
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 
 	r := rewinder{tx: tx, millis: millis, after: tx.Now() + millis/2}

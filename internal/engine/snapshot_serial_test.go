@@ -101,7 +101,7 @@ func (l *recorder) take(position int64) (records []Record) {
 // transact runs a random multi-key transaction and sometimes rolls it back.
 func transact(t *testing.T, e *Engine, w writer) {
 	w.now = e.Now()
-	tx := e.Begin([]Key{w.key(), w.key(), w.key()}, false, true)
+	tx := e.Begin(Plan{Keys: []Key{w.key(), w.key(), w.key()}, Undo: true})
 	err := w.mutateSome(tx)
 	for errors.Is(err, ErrRestart) {
 		tx = tx.Restart()

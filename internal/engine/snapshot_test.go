@@ -140,7 +140,7 @@ func newScene(t *testing.T, src rand.Source) *scene {
 
 // transaction makes a few random changes and commits or rolls them back.
 func (s *scene) transaction() {
-	tx := s.e.Begin(nil, true, true)
+	tx := s.e.Begin(Plan{AllKeys: true, Undo: true})
 	for range 1 + s.w.IntN(4) {
 		require.NoError(s.t, s.w.grow(tx))
 		require.NoError(s.t, s.w.mutate(tx))
@@ -243,7 +243,7 @@ func (s *scene) fork() {
 	before := f.dumpAll()
 	s.transaction()
 	require.Equal(s.t, before, f.dumpAll())
-	tx := f.Begin(nil, true, false)
+	tx := f.Begin(Plan{AllKeys: true})
 	require.NoError(s.t, s.w.mutate(tx))
 	tx.Commit()
 	f.Close()

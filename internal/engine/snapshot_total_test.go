@@ -87,7 +87,7 @@ func (b *bank) add(tx *Tx, a account, n int) (err error) {
 // move transfers a random amount between two accounts and sometimes renames the destination hash.
 func (b *bank) move(r *rand.Rand) error {
 	from, to := b.draw(r), b.draw(r)
-	tx := b.e.Begin(append(from.names(), to.names()...), false, r.IntN(2) == 0)
+	tx := b.e.Begin(Plan{Keys: append(from.names(), to.names()...), Undo: r.IntN(2) == 0})
 	end := tx.Commit
 	if tx.keepUndo && r.IntN(4) == 0 {
 		end = tx.Rollback

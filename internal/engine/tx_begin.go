@@ -6,13 +6,7 @@ import (
 	"slices"
 )
 
-// BeginKey starts a transaction on one key, and blocks until the key is available.
-func (e *Engine) BeginKey(k Key) *Tx {
-	tx, _ := beginOne(context.Background(), e.keyScope(k.Hash, false))
-	return tx
-}
-
-// BeginKeyCtx starts a transaction on one key, as BeginKey does. It fails if CheckBegin rejects the call, or if ctx
+// BeginKeyCtx starts a transaction on one key, as BeginCtx does. It fails if CheckBegin rejects the call, or if ctx
 // is done while a lease has reserved the key.
 func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	return e.beginKey(ctx, k.Hash, false)
@@ -56,7 +50,7 @@ func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 	return tx, err
 }
 
-// A plan describes a transaction that is about to begin.
+// A plan is a Plan with the details that a restart adds.
 type plan struct {
 	keys   []Key
 	all    bool // use all keys
@@ -74,40 +68,38 @@ type plan struct {
 	conflicts int // the number of times that a command has met a reserved key
 }
 
-// Begin starts a transaction on keys, or on all keys if all is set. If undo is set, the transaction keeps an undo log,
-// so that it can be rolled back after changes. If there are no keys and all is false, it starts on the first stripe and
-// locks others as needed.
-func (e *Engine) Begin(keys []Key, all, undo bool) *Tx {
-	tx, _ := e.begin(context.Background(), &plan{keys: keys, all: all, multi: undo})
+// A Plan describes the transaction that a caller needs. Without Keys and AllKeys, it starts on the first stripe and locks
+// others as needed.
+type Plan struct {
+	Keys []Key
+	// AllKeys locks all stripes.
+	AllKeys bool
+	// Undo keeps an undo log, so that the transaction can be rolled back after changes. A transaction that runs several
+	// commands, as a script or EXEC does, needs it even if they only read.
+	Undo bool
+	// ReadOnly declares that the commands only read, so the transaction does not wait for leases that also only read.
+	ReadOnly bool
+}
+
+// Begin starts a transaction, and blocks until its keys are available. It also works on a closed engine.
+func (e *Engine) Begin(p Plan) *Tx {
+	tx, _ := e.begin(context.Background(), &plan{keys: p.Keys, all: p.AllKeys, reader: p.ReadOnly, multi: p.Undo})
 	return tx
 }
 
 // BeginCtx starts a transaction as Begin does. It fails if CheckBegin rejects the call, or if ctx is done while a lease
 // has reserved one of the keys.
-func (e *Engine) BeginCtx(ctx context.Context, keys []Key, all, undo bool) (*Tx, error) {
-	if len(keys) == 1 && !all && !undo {
-		return e.beginKey(ctx, keys[0].Hash, false)
+func (e *Engine) BeginCtx(ctx context.Context, p Plan) (*Tx, error) {
+	if len(p.Keys) == 1 && !p.AllKeys && !p.Undo {
+		return e.beginKey(ctx, p.Keys[0].Hash, p.ReadOnly)
 	}
-	return e.beginChecked(ctx, &plan{keys: keys, all: all, multi: undo})
-}
-
-// ReadCtx is like BeginCtx for a read-only command, which does not wait for leases that also only read.
-func (e *Engine) ReadCtx(ctx context.Context, keys []Key, all bool) (*Tx, error) {
-	if len(keys) == 1 && !all {
-		return e.beginKey(ctx, keys[0].Hash, true)
-	}
-	return e.beginChecked(ctx, &plan{keys: keys, all: all, reader: true})
-}
-
-// ReadManyCtx is like ReadCtx for several commands, as in a script or EXEC.
-func (e *Engine) ReadManyCtx(ctx context.Context, keys []Key, all bool) (*Tx, error) {
-	return e.beginChecked(ctx, &plan{keys: keys, all: all, reader: true, multi: true})
+	return e.beginChecked(ctx, &plan{keys: p.Keys, all: p.AllKeys, reader: p.ReadOnly, multi: p.Undo})
 }
 
 // BeginKeyless starts a transaction that changes no key, for work such as attaching a journal. If all is set, it locks
 // all stripes and waits for the leases that may write, but not for those that only read. Otherwise it locks one stripe.
 //
-// It fails only if ctx is done while it waits. Unlike ReadCtx, it works on a closed engine.
+// It fails only if ctx is done while it waits. Unlike BeginCtx, it works on a closed engine.
 func (e *Engine) BeginKeyless(ctx context.Context, all bool) (*Tx, error) {
 	return e.begin(ctx, &plan{all: all, reader: true})
 }
@@ -136,7 +128,7 @@ func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
 	return e.beginSet(ctx, e.appendStripes(local[:0], e.stripesOf(p.keys)), p)
 }
 
-func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(nil, true, undo) }
+func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(Plan{AllKeys: true, Undo: undo}) }
 
 // LockAll starts a transaction that locks all stripes but uses no key, and so does not wait for leases. It is for
 // changing state that any stripe's lock guards, such as trackers, waiters and counters.

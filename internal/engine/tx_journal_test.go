@@ -66,7 +66,7 @@ func TestPositionCountsChanges(t *testing.T) {
 			return err
 		})
 		require.EqualValues(t, 3, e.Position())
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		_, err := tx.Delete(key("b"))
 		require.NoError(t, err)
 		tx.Rollback()

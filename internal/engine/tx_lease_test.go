@@ -91,7 +91,7 @@ func TestLeaseStress(t *testing.T) {
 	all.Go(func() {
 		r := testenv.Rand(t, 4)
 		for {
-			tx, err := e.BeginCtx(ctx, []Key{k(r.IntN(keys)), k(r.IntN(keys))}, false, false)
+			tx, err := e.BeginCtx(ctx, Plan{Keys: []Key{k(r.IntN(keys)), k(r.IntN(keys))}})
 			if err != nil {
 				return
 			}
@@ -122,7 +122,7 @@ func TestLeaseStress(t *testing.T) {
 }
 
 func requireSum(t *testing.T, e *Engine, keys int) {
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(Plan{AllKeys: true})
 	defer tx.Commit()
 	sum := 0
 	for i := range keys {
@@ -146,9 +146,9 @@ func TestLeaseWaitCanceled(t *testing.T) {
 		"a key":    func(ctx context.Context) (*Tx, error) { return e.BeginKeyCtx(ctx, mine) },
 		"a reader": func(ctx context.Context) (*Tx, error) { return e.ReadKeyCtx(ctx, mine) },
 		"a set": func(ctx context.Context) (*Tx, error) {
-			return e.BeginCtx(ctx, []Key{keyIn(e, 2), mine, keyIn(e, 7)}, false, false)
+			return e.BeginCtx(ctx, Plan{Keys: []Key{keyIn(e, 2), mine, keyIn(e, 7)}})
 		},
-		"all": func(ctx context.Context) (*Tx, error) { return e.BeginCtx(ctx, nil, true, false) },
+		"all": func(ctx context.Context) (*Tx, error) { return e.BeginCtx(ctx, Plan{AllKeys: true}) },
 		"growth": func(ctx context.Context) (*Tx, error) {
 			tx, err := e.BeginKeyCtx(ctx, keyIn(e, 2))
 			require.NoError(t, err)
@@ -176,7 +176,7 @@ func TestLeaseWaitCanceled(t *testing.T) {
 func TestBeginFailsAfterClose(t *testing.T) {
 	for name, begin := range map[string]func(e *Engine, k Key) (*Tx, error){
 		"a key": func(e *Engine, k Key) (*Tx, error) { return e.BeginKeyCtx(t.Context(), k) },
-		"keys":  func(e *Engine, k Key) (*Tx, error) { return e.BeginCtx(t.Context(), []Key{k}, false, false) },
+		"keys":  func(e *Engine, k Key) (*Tx, error) { return e.BeginCtx(t.Context(), Plan{Keys: []Key{k}}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := New(Options{Stripes: 4})
@@ -210,7 +210,7 @@ func TestBlockedReadIsServedDuringView(t *testing.T) {
 	written := key("written")
 	w := &Waiter{Keys: []Key{held, written}, Kind: String, ReadOnly: true}
 	w.Try = func(tx *Tx) error { return errOf(tx.Lookup(held)) }
-	e.Begin(w.Keys, false, false).Park(w)
+	e.Begin(Plan{Keys: w.Keys}).Park(w)
 
 	view, _ := e.Lease(t.Context())
 	defer view.End()
@@ -252,7 +252,7 @@ func TestCommandWaitsOnlyForHolder(t *testing.T) {
 				start := time.Now()
 				var commands sync.WaitGroup
 				for range 3 {
-					commands.Go(func() { e.Begin(c.needed, false, false).Commit() })
+					commands.Go(func() { e.Begin(Plan{Keys: c.needed}).Commit() })
 				}
 				commands.Wait()
 				require.LessOrEqual(t, time.Since(start), hold)
@@ -295,7 +295,7 @@ func TestBlockedCommandDoesNotDelayOlderLease(t *testing.T) {
 			require.Equal(t, time.Millisecond, time.Since(start))
 		})
 		synctest.Wait()
-		wg.Go(func() { e.Begin([]Key{key("a"), key("slow")}, false, false).Commit() })
+		wg.Go(func() { e.Begin(Plan{Keys: []Key{key("a"), key("slow")}}).Commit() })
 		wg.Wait()
 	})
 }
@@ -344,7 +344,7 @@ func TestLargeRollbackUnlocksStripes(t *testing.T) {
 
 	t.Run("slow script", func(t *testing.T) {
 		e := newEngine(t, Options{Stripes: 1})
-		tx := e.Begin([]Key{key("k")}, false, true)
+		tx := e.Begin(Plan{Keys: []Key{key("k")}, Undo: true})
 		long, err := tx.BeginLong()
 		require.NoError(t, err)
 		long.Enter(nil)

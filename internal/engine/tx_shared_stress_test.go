@@ -171,7 +171,7 @@ func TestSharedReadStress(t *testing.T) {
 	})
 	others.Go(func() { // a tracker
 		x := &Tracker{Invalidate: func([]string, bool, bool) {}}
-		all := e.Begin(nil, true, false)
+		all := e.Begin(Plan{AllKeys: true})
 		all.Track(x, TrackMode{On: true})
 		all.Commit()
 		for k := 0; !over.Load(); k++ {

@@ -43,7 +43,7 @@ func TestRollbackOfLongTransactions(t *testing.T) {
 	}
 	for range testenv.Short(600, 100) {
 		before, dump := e.details(), e.Dump()
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		tx.retained = trackUndoFrom - w.IntN(2000)
 		for range w.IntN(200) {
 			if err := step(tx); !errors.Is(err, ErrWrongType) {
@@ -89,7 +89,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 			change(t, e, func(tx *Tx) error { return step(tx, 0) })
 			require.NoError(t, e.Watch(t.Context(), new(Watch), k))
 			dump := e.Dump()
-			tx := e.Begin(nil, true, true)
+			tx := e.Begin(Plan{AllKeys: true, Undo: true})
 			var err error
 			for i := 1; i < 3000 && err == nil; i++ {
 				err = step(tx, i)
@@ -132,7 +132,7 @@ func TestUndoBytesMatchesHeap(t *testing.T) {
 					require.NoError(t, errOf(e.Listen(t.Context(), func([]Event) {})))
 				}
 				before := heapInUse()
-				tx := e.Begin(nil, true, true)
+				tx := e.Begin(Plan{AllKeys: true, Undo: true})
 				err := all(tx)
 				ratio := float64(tx.UndoBytes()) / float64(heapInUse()-before)
 				tx.Rollback()

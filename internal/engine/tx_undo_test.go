@@ -239,7 +239,7 @@ func TestRollback(t *testing.T) {
 		w := writer{r, clock.ms()}
 		keep := r.IntN(2) == 0
 		before, dump, records := e.details(), e.Dump(), len(log.records)
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(Plan{AllKeys: true, Undo: true})
 		for range 1 + r.IntN(12) {
 			require.NoError(t, w.mutate(tx))
 		}
@@ -282,13 +282,13 @@ func TestUndoRecordsEndWithTheirTransaction(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("k")
 	change(t, e, func(tx *Tx) error { _, err := tx.SetAdd(k, []byte("m")); return err })
-	tx := e.Begin([]Key{k}, false, true)
+	tx := e.Begin(Plan{Keys: []Key{k}, Undo: true})
 	_, err := tx.SetAdd(k, []byte("m"))
 	require.NoError(t, err)
 	tx.Commit()
 	require.EqualValues(t, 1, e.Position(), "a transaction that changes nothing must not advance the position")
 	change(t, e, func(tx *Tx) error { _, err := tx.Delete(k); return err })
-	tx = e.Begin([]Key{k}, false, true)
+	tx = e.Begin(Plan{Keys: []Key{k}, Undo: true})
 	tx.Rollback()
 	require.Zero(t, e.Memory())
 }
@@ -298,7 +298,7 @@ func TestRestartUndoes(t *testing.T) {
 	e := newEngine(t, Options{})
 	high, low := keyIn(e, 40), keyIn(e, 3)
 	other := e.BeginKey(low)
-	tx := e.Begin([]Key{high}, false, true)
+	tx := e.Begin(Plan{Keys: []Key{high}, Undo: true})
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	require.ErrorIs(t, tx.PutString(low, []byte("v"), 0), ErrRestart,
 		"a busy lower stripe must cause a restart, not a wait")
@@ -356,7 +356,7 @@ func TestUndoOfLongStringSavesOnlyEdits(t *testing.T) {
 		_, err := tx.WriteString(k, offset, []byte(b))
 		require.NoError(t, err)
 	}
-	tx, before := e.Begin([]Key{k}, false, true), allocated()
+	tx, before := e.Begin(Plan{Keys: []Key{k}, Undo: true}), allocated()
 	for i := range 100 {
 		write(tx, i/2, "is")
 	}
@@ -381,7 +381,7 @@ func TestLargeTransactionReleasesBuffers(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Attach(e.Tap(func(Record) {}))
 	k := key("k")
-	tx := e.Begin([]Key{k}, false, true)
+	tx := e.Begin(Plan{Keys: []Key{k}, Undo: true})
 	require.NoError(t, tx.PutString(k, make([]byte, 10<<20), 0))
 	for range 100_000 {
 		_, err := tx.SetDeadline(k, 1<<50)

@@ -134,7 +134,7 @@ func TestStreamRollback(t *testing.T) {
 		}
 		change(t, e, func(tx *Tx) error { return errOf(tx.StreamIndexByTime(k, []byte("g0"))) })
 		before := pieces()
-		tx := e.Begin([]Key{k}, false, true)
+		tx := e.Begin(Plan{Keys: []Key{k}, Undo: true})
 		for range w.IntN(25) {
 			w.now++
 			require.NoError(t, streamMutators[w.IntN(len(streamMutators))](w, tx, k))
@@ -235,7 +235,7 @@ func TestStreamUndoCostsAsMuchAsTheChange(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	change(t, e, streamShape{keys: 1, entries: 5, groups: 1, consumers: 5000, pending: 5000}.fill)
 	w, k := writer{rand.New(rand.NewPCG(1, 1)), 1}, key("key:0")
-	tx, before := e.Begin([]Key{k}, false, true), allocated()
+	tx, before := e.Begin(Plan{Keys: []Key{k}, Undo: true}), allocated()
 	defer tx.Rollback()
 	for i := range 100 {
 		require.NoError(t, streamMutators[i%len(streamMutators)](w, tx, k))

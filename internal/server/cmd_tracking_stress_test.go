@@ -163,7 +163,7 @@ func byClient(p *peer, r *rand.Rand, k int) func(value string) bool {
 func inProcess(t *testing.T, e *engine.Engine, k int) func(value string) bool {
 	return func(value string) bool {
 		key := engine.KeyOf([]byte(strconv.Itoa(k)))
-		tx := e.BeginKey(key)
+		tx := e.Begin(engine.Plan{Keys: []engine.Key{key}})
 		assert.NoError(t, tx.PutString(key, []byte(value), 0))
 		tx.Commit()
 		return true

@@ -28,7 +28,7 @@ func durableKey(t testing.TB, e *engine.Engine) string {
 	t.Helper()
 	for i := range 1000 {
 		name := "elsewhere" + strconv.Itoa(i)
-		if tx := e.BeginKey(engine.KeyOf([]byte(name))); !e.MustWait(tx.Commit()) {
+		if tx := e.Begin(engine.Plan{Keys: []engine.Key{engine.KeyOf([]byte(name))}}); !e.MustWait(tx.Commit()) {
 			return name
 		}
 	}

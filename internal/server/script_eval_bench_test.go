@@ -25,7 +25,7 @@ return 1`,
 		b.Run(name, func(b *testing.B) {
 			e := engine.New(engine.Options{})
 			defer e.Close()
-			tx := e.Begin(nil, true, false)
+			tx := e.Begin(engine.Plan{AllKeys: true})
 			for i := range 100_000 {
 				if err := tx.PutString(engine.KeyOf(strconv.AppendInt(nil, int64(i), 10)), []byte("value"), 0); err != nil {
 					b.Fatal(err)

@@ -63,7 +63,7 @@ func TestLeakedWaiterIsReported(t *testing.T) {
 		failed := rec.run(func() {
 			e := bridge.Engine(New(rec, Options{}).Store())
 			k := engine.KeyOf([]byte("k"))
-			e.BeginKey(k).Park(&engine.Waiter{Keys: []engine.Key{k}, Kind: engine.List})
+			e.Begin(engine.Plan{Keys: []engine.Key{k}}).Park(&engine.Waiter{Keys: []engine.Key{k}, Kind: engine.List})
 		})
 		require.Equal(t, "redistest: 1 callers are still blocked on a key after Close\n", failed)
 	})
@@ -77,7 +77,7 @@ func TestMiscountIsReported(t *testing.T) {
 		s := New(rec, Options{})
 		dial(t, s).do("SADD s 1 2 3", ":3\r\n")
 		e, k := bridge.Engine(s.Store()), engine.KeyOf([]byte("s"))
-		tx := e.BeginKey(k)
+		tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
 		entry, err := tx.LookupNoEffects(k)
 		require.NoError(t, err)
 		entry.Collection().Restore("hashtable")

@@ -128,7 +128,7 @@ type lockProbingClock struct {
 func (c *lockProbingClock) AfterWait(d time.Duration, f func()) store.Timer {
 	free := make(chan struct{})
 	go func() {
-		c.eng.BeginKey(c.key).Commit()
+		c.eng.Begin(engine.Plan{Keys: []engine.Key{c.key}}).Commit()
 		close(free)
 	}()
 	select {

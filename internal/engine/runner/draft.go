@@ -47,7 +47,7 @@ func (s *Session) runDraft(ctx context.Context, work Work) (err error) {
 	for again := true; again; {
 		var e *engine.Engine
 		if e, err = s.draft.Begin(ctx); err == nil {
-			tx, err = e.BeginCtx(context.WithoutCancel(ctx), nil, true, true) // the engine is private, so this never waits
+			tx, err = e.BeginCtx(context.WithoutCancel(ctx), engine.Plan{AllKeys: true, Undo: true}) // the engine is private, so this never waits
 		}
 		if err != nil {
 			return err

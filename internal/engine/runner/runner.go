@@ -120,7 +120,7 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 	case n.Has(SharedRead):
 		tx, err = e.ReadKeyCtx(ctx, key)
 	case n.Has(ReadOnly):
-		tx, err = e.ReadCtx(ctx, keys, false)
+		tx, err = e.BeginCtx(ctx, engine.Plan{Keys: keys, ReadOnly: true})
 	default:
 		tx, err = e.BeginKeyCtx(ctx, key)
 	}
@@ -156,11 +156,11 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 func begin(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key) (tx *engine.Tx, err error) {
 	switch {
 	case n&(ReadOnly|Writes|Undo) == ReadOnly:
-		tx, err = e.ReadCtx(ctx, keys, n.Has(AllKeys))
+		tx, err = e.BeginCtx(ctx, engine.Plan{Keys: keys, AllKeys: n.Has(AllKeys), ReadOnly: true})
 	case n.Has(NoWrites):
-		tx, err = e.ReadManyCtx(ctx, keys, n.Has(AllKeys))
+		tx, err = e.BeginCtx(ctx, engine.Plan{Keys: keys, AllKeys: n.Has(AllKeys), Undo: true, ReadOnly: true})
 	default:
-		tx, err = e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
+		tx, err = e.BeginCtx(ctx, engine.Plan{Keys: keys, AllKeys: n.Has(AllKeys), Undo: n.Has(Undo)})
 	}
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func tempEngine(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
 	other := e.NewTemp()
 	for i := range keys {
 		k := engine.KeyOf(fmt.Append(nil, "other ", i))
-		tx := other.BeginKey(k)
+		tx := other.Begin(engine.Plan{Keys: []engine.Key{k}})
 		require.NoError(t, tx.PutString(k, []byte("value"), 0))
 		tx.Commit()
 	}

@@ -26,7 +26,7 @@ func bigKeys(t *testing.T, e *engine.Engine, n int) {
 			m := fmt.Appendf(nil, "element %08d", i)
 			members, pairs = append(members, m), append(pairs, m, m)
 		}
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(engine.Plan{AllKeys: true})
 		_, err := tx.HashPut(key("hash"), pairs...)
 		require.NoError(t, err)
 		_, err = tx.SetAdd(key("set"), members...)
@@ -89,7 +89,7 @@ func TestSnapshotOfBigCollectionsDuringWrites(t *testing.T) {
 			writers.Go(func() {
 				<-begun
 				runtime.Gosched()
-				tx := e.Begin(nil, true, false)
+				tx := e.Begin(engine.Plan{AllKeys: true})
 				require.NoError(t, end(tx))
 				tx.Commit()
 			})
@@ -135,7 +135,7 @@ func writeAllOver(t *testing.T, e *engine.Engine, n int, over <-chan struct{}) {
 			{"set", func(tx *engine.Tx) error { _, err := tx.SetRemove(key("set"), m); return err }},
 			{"zset", func(tx *engine.Tx) error { _, err := tx.ZSetRemove(key("zset"), m); return err }},
 		} {
-			tx := e.BeginKey(key(change.name))
+			tx := e.Begin(engine.Plan{Keys: []engine.Key{key(change.name)}})
 			require.NoError(t, change.do(tx))
 			tx.Commit()
 		}

@@ -173,7 +173,7 @@ func (e *journaled) put(ctx context.Context, name string) error {
 		return err
 	}
 	k := engine.KeyOf([]byte(name))
-	tx := e.BeginKey(k)
+	tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
 	if err := tx.PutString(k, []byte("value"), 0); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (e *journaled) put(ctx context.Context, name string) error {
 // get reads a key as a handle does.
 func (e *journaled) get(ctx context.Context, name string) (bool, error) {
 	k := engine.KeyOf([]byte(name))
-	tx := e.BeginKey(k)
+	tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
 	ent, err := tx.Lookup(k)
 	if err != nil {
 		return false, err

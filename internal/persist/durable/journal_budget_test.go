@@ -33,7 +33,7 @@ func smallDisk() (*vfstest.Faults, func() Options) {
 // Admit, like a writer that was admitted earlier.
 func (e managedEngine) overwrite(t *testing.T, sizes ...int) *engine.Tx {
 	key := engine.KeyOf([]byte("k"))
-	tx := e.BeginKey(key)
+	tx := e.Begin(engine.Plan{Keys: []engine.Key{key}})
 	for _, size := range sizes {
 		value := make([]byte, size<<10)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(value)

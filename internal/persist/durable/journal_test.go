@@ -333,7 +333,7 @@ func TestSegmentsBeginAtSnapshots(t *testing.T) {
 	stop := e.keepWriting(t, 3, "k")
 	var cuts []int64
 	for range 100 {
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(engine.Plan{AllKeys: true})
 		cuts = append(cuts, tx.Position())
 		e.j.onSnapshot(tx.Position())
 		tx.Commit()

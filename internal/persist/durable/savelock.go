@@ -88,7 +88,7 @@ func limitWait(limit time.Duration) engine.WaitHook {
 
 // awaitTransactions waits until no transaction holds a key.
 func (m *Manager) awaitTransactions(ctx context.Context) error {
-	tx, err := m.eng.BeginCtx(ctx, nil, true, false)
+	tx, err := m.eng.BeginCtx(ctx, engine.Plan{AllKeys: true})
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 func (f *Feed) enter(ctx context.Context) error {
 	// connect needs the whole store, whose locks precede usersMu. They are therefore taken before it is known whether
 	// the feed is on.
-	tx, err := f.eng.ReadCtx(ctx, nil, true)
+	tx, err := f.eng.BeginCtx(ctx, engine.Plan{AllKeys: true, ReadOnly: true})
 	if err != nil {
 		return err
 	}

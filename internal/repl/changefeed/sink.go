@@ -135,7 +135,7 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 
 	// The feed's ID and the role change in one transaction, so that no follower receives a local write under the old
 	// ID.
-	tx, err := s.eng.ReadCtx(ctx, nil, true)
+	tx, err := s.eng.BeginCtx(ctx, engine.Plan{AllKeys: true, ReadOnly: true})
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func encodeCommands(lines string) (b []byte) {
 // newTestFollower returns a follower with an empty engine that reads the replication stream from the reader from.
 func newTestFollower(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *follower {
 	e := engine.New(engine.Options{Stripes: 4})
-	r, tx := repl.Of(e, nil), e.Begin(nil, true, false)
+	r, tx := repl.Of(e, nil), e.Begin(engine.Plan{AllKeys: true})
 	c := newFollower(r.Follow(ctx, tx, "", part), Options{})
 	tx.Commit()
 	t.Cleanup(func() { e.Close(); r.Close() })

@@ -98,13 +98,13 @@ func TestStepRunsAgainIfItsWriteNeedsAnotherLock(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 
 	// The other key stays locked until the step has given up its own locks.
-	holder := e.BeginKey(other)
+	holder := e.Begin(engine.Plan{Keys: []engine.Key{other}})
 	runs := 0
 	require.NoError(t, do(t.Context(), target, table, func(tx *Tx) error {
 		runs++
 		if runs == 1 {
 			go func() {
-				e.BeginKey(table.order).Commit()
+				e.Begin(engine.Plan{Keys: []engine.Key{table.order}}).Commit()
 				holder.Commit()
 			}()
 		}

@@ -159,7 +159,7 @@ func (s *stress) produce(t *testing.T, producer, n int) {
 
 // pushBoth pushes v to the first key and w to the second in one transaction.
 func (s *stress) pushBoth(t *testing.T, keys [2]engine.Key, v, w string) {
-	tx := s.eng.Begin(keys[:1], false, true)
+	tx := s.eng.Begin(engine.Plan{Keys: keys[:1], Undo: true})
 	for {
 		_, err := tx.ListPush(keys[0], true, []byte(v))
 		if err == nil {

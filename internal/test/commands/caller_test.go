@@ -48,7 +48,7 @@ func (c *caller) prepare(row *command.Named, line []string) (p prepared, ok bool
 func (c *caller) run(ctx context.Context, p prepared, wait time.Duration) (reply string, err error) {
 	var out wire.Writer
 	out.Proto = 2
-	tx := c.eng.Begin(p.keys, p.row.Meta().Flags.Has(command.WholeStore), false)
+	tx := c.eng.Begin(engine.Plan{Keys: p.keys, AllKeys: p.row.Meta().Flags.Has(command.WholeStore)})
 	for err = p.call.Run(tx, &out); err == engine.ErrRestart; err = p.call.Run(tx, &out) {
 		tx = tx.Restart()
 	}
@@ -90,7 +90,7 @@ func (c *caller) transaction(lines []prepared, commit bool) (replies string, err
 		keys = append(keys, p.keys...)
 		whole = whole || p.row.Meta().Flags.Has(command.WholeStore)
 	}
-	tx := c.eng.Begin(keys, whole, true)
+	tx := c.eng.Begin(engine.Plan{Keys: keys, AllKeys: whole, Undo: true})
 	for {
 		out := wire.Writer{Proto: 2}
 		errs = errs[:0]

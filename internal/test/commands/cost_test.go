@@ -40,7 +40,7 @@ func (s *costStore) doWords(words []string) (allocated uint64, err error) {
 	p, ok := s.prepare(row, words)
 	require.True(s.t, ok, "%.60s", words[0])
 	s.out.Reset()
-	tx := s.eng.Begin(nil, true, false)
+	tx := s.eng.Begin(engine.Plan{AllKeys: true})
 	defer tx.Commit()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -169,7 +169,7 @@ func TestLongJSONIsMeasuredBeforeTheOp(t *testing.T) {
 	require.NoError(t, call.Decode(new(arg.Walker), [][]byte{[]byte("k"), []byte("$"), text}, 0))
 	clear(text)
 
-	tx := s.eng.Begin(nil, true, false)
+	tx := s.eng.Begin(engine.Plan{AllKeys: true})
 	defer tx.Commit()
 	require.ErrorIs(t, call.Run(tx, &s.out), engine.ErrTooLong)
 }

@@ -100,7 +100,7 @@ func compareFastPaths(t *testing.T, observe bool) {
 			f := randomFilter(&l)
 			for _, o := range []*observed{fast, plain} {
 				o.eng.Configure(func(c *engine.Config) { c.Limits.Set.Intset = n / 5000 % 4 })
-				tx := o.eng.Begin(nil, true, false)
+				tx := o.eng.Begin(engine.Plan{AllKeys: true})
 				tx.SetActiveExpire(false) // so that commands find expired keys
 				if tx.Commit(); observe {
 					o.listen(t, f)
@@ -157,7 +157,7 @@ func compareFastPath(t *testing.T, fast, plain *observed, row *command.Named, li
 
 // encoding returns the encoding of k, or "" if the key does not exist.
 func encoding(t *testing.T, e *engine.Engine, k engine.Key) string {
-	tx := e.BeginKey(k)
+	tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
 	defer tx.Commit()
 	ent, err := tx.LookupNoEffects(k)
 	require.NoError(t, err)

@@ -53,7 +53,7 @@ func rejectsAsTooLong(t *testing.T, e *engine.Engine, row *command.Named, w *arg
 	require.True(t, ok)
 	err := call.Decode(w, words, 0)
 	if err == nil {
-		tx := e.Begin(nil, true, false)
+		tx := e.Begin(engine.Plan{AllKeys: true})
 		err = call.Run(tx, new(wire.Writer))
 		tx.Commit()
 	}

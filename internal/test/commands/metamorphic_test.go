@@ -134,7 +134,7 @@ func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 
 // checkVisible fails the test if an expired key is visible in db.
 func checkVisible(t *testing.T, e *engine.Engine, db int) {
-	tx := e.Begin(nil, true, false)
+	tx := e.Begin(engine.Plan{AllKeys: true})
 	defer tx.Commit()
 	require.NoError(t, tx.EachEntry(db, func(ent *engine.Entry) error {
 		require.False(t, ent.Deadline() != 0 && ent.Deadline() < e.Now(),

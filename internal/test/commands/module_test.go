@@ -26,7 +26,7 @@ func TestModuleCommandsRollBack(t *testing.T) {
 	for range testenv.Short(300, 60) {
 		l.change(t, e, rows)
 		before, lines := digestOf(t, e), []string(nil)
-		tx := e.Begin(nil, true, true)
+		tx := e.Begin(engine.Plan{AllKeys: true, Undo: true})
 		for range 1 + l.IntN(20) {
 			row := pick(&l, rows)
 			line := l.make(row)

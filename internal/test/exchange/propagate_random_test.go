@@ -62,7 +62,7 @@ type txGenerator struct {
 }
 
 func (a *txGenerator) transaction(t testing.TB) {
-	tx := a.eng.Begin(nil, true, true)
+	tx := a.eng.Begin(engine.Plan{AllKeys: true, Undo: true})
 	for range 1 + a.IntN(3) {
 		require.NoError(t, a.change(tx))
 	}

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"go/ast"
+	"go/types"
 	"slices"
 	"strings"
 )
@@ -30,8 +31,11 @@ var runnerRule = each(func(f *file) (findings []string) {
 		if !ok {
 			return true
 		}
-		switch name := s.Sel.Name; {
-		case name == "Begin" && len(call.Args) == 3, slices.Contains([]string{"BeginKey", "BeginKeyCtx", "BeginCtx", "ReadKeyCtx", "Lease"}, name):
+
+		// Other types have a method Begin too.
+		name := s.Sel.Name
+		takesPlan := len(call.Args) == 1 && strings.HasPrefix(types.ExprString(call.Args[0]), "engine.Plan")
+		if (name == "Begin" && takesPlan) || slices.Contains([]string{"BeginKeyCtx", "BeginCtx", "ReadKeyCtx", "Lease"}, name) {
 			findings = append(findings, f.at(n.Pos(), "direct call of %s: begin transactions through package runner", name))
 		}
 		return true

@@ -193,8 +193,8 @@ func brokenRules() []brokenRule {
 		{"field of a hidden type", hiddenMembersRule, exports("type T struct{ F x.T }"), `must list "Size int"`},
 		{"field with a list", hiddenMembersRule, exports("type T struct{\n// Size int, Close()\nF x.T\n}"), ""},
 
-		{"transaction past the runner", runnerRule, one("internal/server/x.go", "package server\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), "BeginKey"},
-		{"transaction of the runner", runnerRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), ""},
+		{"transaction past the runner", runnerRule, one("internal/server/x.go", "package server\nfunc f(e *engine.Engine) { e.Begin(engine.Plan{}) }\n"), "Begin"},
+		{"transaction of the runner", runnerRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e *engine.Engine) { e.Begin(engine.Plan{}) }\n"), ""},
 
 		{"sequential test with a goroutine", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); go g() }\n"), "goroutine"},
 		{"sequential test with a wait group", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); wg.Go(g) }\n"), "goroutine"},

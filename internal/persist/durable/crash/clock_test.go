@@ -97,7 +97,7 @@ func TestExpiryWithClockJumps(t *testing.T) {
 			s, err := open(t.Context(), d, durable.Options{}, clock)
 			require.NoError(t, err)
 			k := engine.KeyOf([]byte(name))
-			tx := s.BeginKey(k)
+			tx := s.Begin(engine.Plan{Keys: []engine.Key{k}})
 			require.NoError(t, tx.PutString(k, []byte("v"), s.Now()+60_000))
 			tx.Commit()
 			clock.by.Add(int64(time.Hour))

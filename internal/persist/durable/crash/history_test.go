@@ -77,7 +77,7 @@ func (h *history) digest(t testing.TB, position int64) string {
 }
 
 func apply(t testing.TB, e *engine.Engine, c change) {
-	tx := e.Begin(c.keys(), false, false)
+	tx := e.Begin(engine.Plan{Keys: c.keys()})
 	require.NoError(t, c.run(tx))
 	tx.Commit()
 }

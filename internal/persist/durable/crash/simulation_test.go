@@ -122,7 +122,7 @@ func (w *simulation) write(ctx context.Context, c change) error {
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
-	tx := s.Begin(c.keys(), w.lockAll, false)
+	tx := s.Begin(engine.Plan{Keys: c.keys(), AllKeys: w.lockAll})
 	position := int64(0)
 	if w.lockAll {
 		position = tx.Position() + 1
@@ -144,7 +144,7 @@ func (w *simulation) write(ctx context.Context, c change) error {
 
 // read reads k and returns the last position that the read may have observed.
 func (w *simulation) read(ctx context.Context, k engine.Key) (int64, error) {
-	tx := w.store.BeginKey(k)
+	tx := w.store.Begin(engine.Plan{Keys: []engine.Key{k}})
 	if _, err := tx.Lookup(k); err != nil {
 		w.t.Error(err)
 	}

@@ -82,7 +82,7 @@ func TestWriteInFlightDoesNotReachOlderMember(t *testing.T) {
 		require.NoError(t, s.callLeader(`'XADD', 'n', '*', 'f', 'v'`))
 		fork := s.leader(0).fork(0)
 		key := engine.KeyOf([]byte("n"))
-		tx := fork.Begin([]engine.Key{key}, false, true)
+		tx := fork.Begin(engine.Plan{Keys: []engine.Key{key}, Undo: true})
 		require.NoError(t, tx.StreamWindow(key, stream.DefaultWindow()))
 		slowScript, err := tx.BeginLong()
 		require.NoError(t, err)
