@@ -99,7 +99,7 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 		}
 	})
 	for _, source := range sources {
-		stop, err := source.ListenFor(ctx, f, func(list []engine.Event) { e.enqueue(list, f) })
+		stop, err := source.Listen(ctx, f, func(list []engine.Event) { e.enqueue(list, f) })
 		if err != nil {
 			e.stop()
 			return nil, err

@@ -46,7 +46,7 @@ func (s *Store) Stats() Stats {
 		Evicted: t.Evicted,
 		Waiting: t.Waiting,
 		Memory:  s.target().Engine.Memory(),
-		Panics:  s.eng.Panics(),
+		Panics:  s.eng.Panics().Count,
 	}
 	stats.TableHistory = s.target().Engine.HistoryMemory()
 	if copies, ok := s.target().Remote.(*command.Copies); ok {
@@ -59,7 +59,7 @@ func (s *Store) Stats() Stats {
 		hits, misses := s.target().Remote.NearStats()
 		stats.Hits = t.Hits + t.Misses + hits // a key that is known to be missing is a hit
 		stats.Misses = misses
-		stats.Panics += s.target().Engine.Panics()
+		stats.Panics += s.target().Engine.Panics().Count
 	}
 	return stats
 }

@@ -115,7 +115,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 			return func() { e.Attach(nil) }
 		},
 		"a listener": func(e *Engine) func() {
-			stop, err := e.Listen(t.Context(), func([]Event) {})
+			stop, err := e.Listen(t.Context(), nil, func([]Event) {})
 			require.NoError(t, err)
 			return stop
 		},
@@ -132,7 +132,11 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 				l.End()
 			}
 		},
-		"paused writes": func(e *Engine) func() { return e.PauseWrites() },
+		"paused writes": func(e *Engine) func() {
+			release, err := e.PauseWrites(t.Context())
+			require.NoError(t, err)
+			return release
+		},
 		"a disk error": func(e *Engine) func() {
 			e.SetDiskError(ErrDisk)
 			return func() { e.SetDiskError(nil) }
@@ -182,7 +186,7 @@ func TestFastPathStaysEnabled(t *testing.T) {
 	listen := func(e *Engine, pattern string, names ...event.Name) {
 		f := filterByName(func(n event.Name) bool { return slices.Contains(names, n) })
 		f.Pattern = []byte(pattern)
-		require.NoError(t, errOf(e.ListenFor(ctx, f, func([]Event) {})))
+		require.NoError(t, errOf(e.Listen(ctx, f, func([]Event) {})))
 	}
 	for name, prepare := range map[string]func(e *Engine){
 		"a journal":                   func(e *Engine) { e.Attach(e.Tap(func(Record) {})) },

@@ -25,8 +25,8 @@ type Version struct {
 	closed  atomic.Bool
 }
 
-// TryRead is like ReadCtx, but returns nil if the read would have to wait for a lease or for durability. The caller
-// must have called CheckBegin.
+// TryRead is like BeginCtx for a read, but returns nil if that would have to wait for a lease or for durability. The
+// caller must have called CheckBegin.
 func (e *Engine) TryRead(keys []Key) (*Tx, error) {
 	var local [2]*stripe
 	set := e.appendStripes(local[:0], e.stripesOf(keys))

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -45,7 +46,7 @@ func TestLibrariesCopiedWithKeys(t *testing.T) {
 
 	other := newEngine(t, Options{})
 	putLibraries(t, other, "other")
-	require.NoError(t, other.SwapData(loadTemp(t, other, parts, 5)))
+	require.NoError(t, other.SwapData(context.Background(), loadTemp(t, other, parts, 5), nil))
 	require.Equal(t, all, libraries(other))
 }
 

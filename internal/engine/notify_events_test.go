@@ -34,7 +34,7 @@ func (l *eventLog) since() string {
 
 func listenTo(t testing.TB, e *Engine) *eventLog {
 	l := new(eventLog)
-	stop, err := e.Listen(context.Background(), l.record)
+	stop, err := e.Listen(context.Background(), nil, l.record)
 	require.NoError(t, err)
 	t.Cleanup(stop)
 	return l
@@ -49,7 +49,7 @@ func TestListenWaitsForRunningTransactions(t *testing.T) {
 		tx := e.BeginKey(k)
 		listening := make(chan func(), 1)
 		go func() {
-			stop, _ := e.Listen(context.Background(), func([]Event) {})
+			stop, _ := e.Listen(context.Background(), nil, func([]Event) {})
 			listening <- stop
 		}()
 		for e.listeners.Load() == nil {
@@ -195,7 +195,7 @@ func BenchmarkSetExisting(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			e := newEngine(b, Options{})
 			if c.to != nil {
-				stop, err := e.Listen(b.Context(), c.to)
+				stop, err := e.Listen(b.Context(), nil, c.to)
 				require.NoError(b, err)
 				defer stop()
 			}

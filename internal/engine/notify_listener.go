@@ -79,18 +79,17 @@ func (l *listeners) wantsWrite(k *Key, name event.Name, isNew, setsTTL bool) boo
 	return l.names[event.Del] && event.RemovesElements(name) && l.selects(event.Del, k)
 }
 
-// Listen is like ListenFor with a filter that selects every event.
-func (e *Engine) Listen(ctx context.Context, listener Listener) (stop func(), err error) {
-	return e.ListenFor(ctx, filterByName(func(event.Name) bool { return true }), listener)
-}
-
-// ListenFor registers listener for the events that f selects, in every transaction that commits after ListenFor
+// Listen registers listener for the events that f selects, in every transaction that commits after Listen
 // returns, until stop is called. The listener also receives the events that other listeners want. The events of a
-// transaction that is in progress when stop is called may still be delivered. The caller must not modify f.
+// transaction that is in progress when stop is called may still be delivered. A nil f selects all events. The
+// caller must not modify f.
 //
-// A transaction that began before ListenFor may not be recording events, so ListenFor waits for all such
+// A transaction that began before Listen may not be recording events, so Listen waits for all such
 // transactions to end. If ctx is done first, it returns an error and registers nothing.
-func (e *Engine) ListenFor(ctx context.Context, f *EventFilter, listener Listener) (stop func(), err error) {
+func (e *Engine) Listen(ctx context.Context, f *EventFilter, listener Listener) (stop func(), err error) {
+	if f == nil {
+		f = filterByName(func(event.Name) bool { return true })
+	}
 	replace := func(old, sub *subscription) {
 		e.configMu.Lock()
 		defer e.configMu.Unlock()

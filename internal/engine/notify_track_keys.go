@@ -145,17 +145,14 @@ func (tx *Tx) untrackAll() {
 // trimBatch is the number of keys that TrimTracked removes per lock acquisition.
 const trimBatch = 16
 
-// TrackedKeys returns the number of keys tracked for client-side caching. O(1).
-func (e *Engine) TrackedKeys() int64 { return e.tracking.keys.Load() }
-
 // TrimTracked stops tracking arbitrary keys until at most limit remain and they fit in DefaultBudget, and sends an
 // invalidation for each. self is the caller's tracker, or nil. The caller must not hold a transaction.
 func (e *Engine) TrimTracked(limit int64, self *Tracker) {
 	excess := func() int64 {
 		if e.tracking.bytes.Load() > e.DefaultBudget() {
-			return max(e.TrackedKeys()-limit, 1)
+			return max(e.tracking.keys.Load()-limit, 1)
 		}
-		return e.TrackedKeys() - limit
+		return e.tracking.keys.Load() - limit
 	}
 	for n := excess(); n > 0; n = excess() {
 		turn := int(e.tracking.next.Add(1))

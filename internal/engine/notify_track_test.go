@@ -253,11 +253,11 @@ func TestRestartKeepsTracker(t *testing.T) {
 	go func() { again <- tx.Restart() }()
 	other.Commit()
 	tx = <-again
-	require.EqualValues(t, 2, e.TrackedKeys(), "a restart must not untrack keys")
+	require.EqualValues(t, 2, e.tracking.keys.Load(), "a restart must not untrack keys")
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	tx.Commit()
 	require.Empty(t, x.drain())
-	require.EqualValues(t, 1, e.TrackedKeys())
+	require.EqualValues(t, 1, e.tracking.keys.Load())
 }
 
 func TestBroadcastOncePerTransaction(t *testing.T) {
@@ -293,7 +293,7 @@ func TestTrimTracked(t *testing.T) {
 	e.TrimTracked(400, nil)
 	told := words(x.drain())
 	require.Len(t, told, 600)
-	require.EqualValues(t, 400, e.TrackedKeys())
+	require.EqualValues(t, 400, e.tracking.keys.Load())
 	for i := range 1000 {
 		put(t, e, fmt.Sprint("k", i))
 	}

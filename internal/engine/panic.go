@@ -38,11 +38,16 @@ func (e *Engine) Recovered(task string, value any) error {
 	return e.log.Panic(task, value)
 }
 
-// Panics returns the number of contained panics.
-func (e *Engine) Panics() int64 { return e.panics.Load() }
+// PanicStats describes the contained panics.
+type PanicStats struct {
+	Count int64
+	Last  time.Time // by the system clock; the Unix epoch if there was none
+}
 
-// LastPanic returns the time of the last contained panic by the system clock, or the Unix epoch if there was none.
-func (e *Engine) LastPanic() time.Time { return time.UnixMilli(e.lastPanic.Load()) }
+// Panics returns the statistics of the contained panics.
+func (e *Engine) Panics() PanicStats {
+	return PanicStats{Count: e.panics.Load(), Last: time.UnixMilli(e.lastPanic.Load())}
+}
 
 // Err returns ErrInconsistent if a panic interrupted a change, ErrClosed if the engine is closed, and
 // otherwise nil.

@@ -60,7 +60,7 @@ func TestExpirationRestartsAfterPanic(t *testing.T) {
 		tx.Commit()
 		clock.left.Store(2) // the timer reads the clock once before the run
 		time.Sleep(time.Second)
-		require.EqualValues(t, 1, e.Panics())
+		require.EqualValues(t, 1, e.Panics().Count)
 		require.NoError(t, e.Err())
 		require.Zero(t, e.Len(0))
 	})

@@ -41,14 +41,11 @@ func (e *Engine) newEmpty(clock clocks.Clock) *Engine {
 // SwapData returns ErrSnapshotInProgress if src has an open snapshot, ErrIncompatible if the engines differ in
 // stripes or databases, and ErrFeatureLevel if the level of src exceeds the limit of e. O(stripes * databases).
 //
-// SwapData has no context, so it is only for an engine without user transactions.
-func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(context.Background(), src, nil) }
-
-// SwapDataAt replaces the data of e with that of src, as SwapData does. It waits for all transactions of e, and changes
-// nothing if ctx is done first. If getPosition is not nil, it is called with all stripes held, and its result becomes
-// e's last sequence number. If getPosition fails or panics, no data is changed, but e's feature level may have risen.
-// After an error src is still open. A wait calls the [WaitHook] of ctx.
-func (e *Engine) SwapDataAt(ctx context.Context, src *Engine, getPosition func(*Tx) (position int64, err error)) error {
+// SwapData waits for all transactions of e, and changes nothing if ctx is done first. A wait calls the [WaitHook] of ctx.
+// If getPosition is not nil, it is called with all stripes held, and its result becomes e's last sequence number. If
+// getPosition fails or panics, no data is changed, but e's feature level may have risen. After an error src is still
+// open.
+func (e *Engine) SwapData(ctx context.Context, src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
 	}
@@ -69,7 +66,7 @@ func (e *Engine) SwapDataAt(ctx context.Context, src *Engine, getPosition func(*
 	return nil
 }
 
-// swapData implements SwapDataAt in one transaction.
+// swapData implements SwapData in one transaction.
 func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx) (int64, error)) error {
 	tx, err := e.begin(ctx, &plan{all: true})
 	if err != nil {

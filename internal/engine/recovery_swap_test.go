@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -49,10 +50,10 @@ func TestSwapDataDuringSnapshots(t *testing.T) {
 				c, err := from.TrySnapshot()
 				require.NoError(t, err)
 				require.NoError(t, c.Visit(t.Context(), new(tally)))
-				require.ErrorIs(t, s.e.SwapData(from), ErrSnapshotInProgress)
+				require.ErrorIs(t, s.e.SwapData(context.Background(), from, nil), ErrSnapshotInProgress)
 				c.Close()
 			}
-			require.NoError(t, s.e.SwapData(from))
+			require.NoError(t, s.e.SwapData(context.Background(), from, nil))
 			require.Equal(t, other.e.dumpAll(), s.e.dumpAll())
 			require.EqualValues(t, 1000*i, s.e.Position())
 			require.Zero(t, from.Memory())
@@ -69,10 +70,10 @@ func TestSwapDataDuringSnapshots(t *testing.T) {
 func TestSwapDataRejectsIncompatibleEngine(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	put(t, e, "k")
-	require.ErrorIs(t, e.SwapData(newEngine(t, Options{Stripes: 8})), ErrIncompatible)
-	require.ErrorIs(t, e.SwapData(newEngine(t, Options{Stripes: 4, Databases: 2})), ErrIncompatible)
+	require.ErrorIs(t, e.SwapData(context.Background(), newEngine(t, Options{Stripes: 8}), nil), ErrIncompatible)
+	require.ErrorIs(t, e.SwapData(context.Background(), newEngine(t, Options{Stripes: 4, Databases: 2}), nil), ErrIncompatible)
 	require.True(t, exists(t, e, key("k")))
-	require.NoError(t, e.SwapData(e.NewTemp()))
+	require.NoError(t, e.SwapData(context.Background(), e.NewTemp(), nil))
 	require.False(t, exists(t, e, key("k")))
 }
 
@@ -96,7 +97,7 @@ func TestSwapDataNotifiesObservers(t *testing.T) {
 	x.read(e, key("both"), key("never"))
 	cast := listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{""}})
 	w := park(e, key("list"))
-	require.NoError(t, e.SwapData(loadTemp(t, e, exported(t, f), 500)))
+	require.NoError(t, e.SwapData(context.Background(), loadTemp(t, e, exported(t, f), 500), nil))
 	for name, w := range watches {
 		require.Equal(t, name != "never", w.Dirty(), name)
 		e.Unwatch(w)
@@ -122,7 +123,7 @@ func TestSwappedKeysExpireAndAreEvicted(t *testing.T) {
 		clock.advance(500 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
 		require.EqualValues(t, 200, from.Len(0), "keys must not expire in the temporary engine")
-		require.NoError(t, e.SwapData(from))
+		require.NoError(t, e.SwapData(context.Background(), from, nil))
 		clock.advance(200 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
 		e.Configure(func(c *Config) { c.MaxMemory = e.Memory() / 2 })
@@ -145,7 +146,7 @@ func TestSnapshotAfterSwapData(t *testing.T) {
 	}
 	exported(t, from)
 	want := from.dumpAll()
-	require.NoError(t, e.SwapData(from))
+	require.NoError(t, e.SwapData(context.Background(), from, nil))
 	require.Equal(t, want, loaded(t, Options{}, exported(t, e)).dumpAll())
 }
 
@@ -169,7 +170,7 @@ func TestSwapDataKeepsFrequencies(t *testing.T) {
 	}
 	want := freq(from)
 	require.EqualValues(t, 5, want)
-	require.NoError(t, e.SwapData(from))
+	require.NoError(t, e.SwapData(context.Background(), from, nil))
 	require.Equal(t, want, freq(e))
 }
 
@@ -212,7 +213,7 @@ func TestSwapDataIsAtomic(t *testing.T) {
 		}
 	})
 	for i := range 200 {
-		require.NoError(t, e.SwapData(loadTemp(t, e, parts, int64(i))))
+		require.NoError(t, e.SwapData(context.Background(), loadTemp(t, e, parts, int64(i)), nil))
 	}
 	close(over)
 	wg.Wait()

@@ -23,10 +23,9 @@ func (e *Engine) SetBroker(b Broker) { e.broker = b }
 //
 // A leader can be deposed without noticing, so even data that it has not changed may be stale. Lead therefore gives
 // every stripe a nonzero position, which makes every call wait for [Journal.AwaitCommit].
-func (e *Engine) Lead(to Journal, b Broker, log *asynclog.Log) { e.LeadReadOnly(to, b, log, nil) }
-
-// LeadReadOnly is like Lead. If reason is not nil, the engine rejects writes with it, and neither expires nor evicts keys.
-func (e *Engine) LeadReadOnly(to Journal, b Broker, log *asynclog.Log, reason error) {
+//
+// If reason is not nil, the engine rejects writes with it, and neither expires nor evicts keys.
+func (e *Engine) Lead(to Journal, b Broker, log *asynclog.Log, reason error) {
 	tx := e.beginAll(false)
 	defer tx.End()
 	e.broker = b

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -54,8 +55,10 @@ func TestFeatureLevelFollowsData(t *testing.T) {
 	for name, receive := range map[string]func(*Engine) error{
 		"kind":      func(e *Engine) error { return NewApplier(e).Apply(log.records[0]) },
 		"operation": func(e *Engine) error { return e.Apply(Record{Effects: effectOf(effect.SetAdd, nil, "m")}) },
-		"fork":      func(e *Engine) error { return e.SwapData(src.Fork(src.clock)) },
-		"snapshot":  func(e *Engine) error { return e.SwapData(loaded(t, Options{}, exported(t, src))) },
+		"fork":      func(e *Engine) error { return e.SwapData(context.Background(), src.Fork(src.clock), nil) },
+		"snapshot": func(e *Engine) error {
+			return e.SwapData(context.Background(), loaded(t, Options{}, exported(t, src)), nil)
+		},
 		"merge": func(e *Engine) error {
 			_, err := e.Merge(t.Context(), src.Fork(src.clock), MergeOptions{})
 			return err
@@ -76,7 +79,7 @@ func newLeader(t *testing.T) (*Engine, *recorder) {
 	e := newEngine(t, Options{})
 	change(t, e, func(tx *Tx) error { return tx.StreamAdd(key("s"), stream.ID{Ms: 1}, bytesOf("f", "v")...) })
 	log := new(recorder)
-	e.Lead(e.Tap(log.sink), nil, nil)
+	e.Lead(e.Tap(log.sink), nil, nil, nil)
 	return e, log
 }
 

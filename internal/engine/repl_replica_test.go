@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -120,7 +121,7 @@ func TestObserverMatchesJournal(t *testing.T) {
 		change(t, e, func(tx *Tx) error { f.first = tx.Follow(f) + 1; return nil })
 		change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 		require.Eventually(t, func() bool { return len(log.seqs()) > 10 }, testenv.HangTimeout, time.Millisecond)
-		require.NoError(t, e.SwapData(e.NewTemp()))
+		require.NoError(t, e.SwapData(context.Background(), e.NewTemp(), nil))
 		change(t, e, func(tx *Tx) error { tx.Attach(nil); return nil })
 		put(t, e, "k")
 		change(t, e, func(tx *Tx) error { tx.Follow(nil); return nil })

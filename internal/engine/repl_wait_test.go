@@ -45,8 +45,9 @@ func TestReplicationWaitsHonorContext(t *testing.T) {
 			return e.mergeLibraries(ctx, Libraries{{Name: "lib"}}, false)
 		},
 		"pause": func(ctx context.Context, _ *testing.T, e *Engine) error {
-			time.AfterFunc(time.Minute, e.PauseWrites())
-			_, err := e.PauseWritesCtx(ctx)
+			release, _ := e.PauseWrites(context.Background())
+			time.AfterFunc(time.Minute, release)
+			_, err := e.PauseWrites(ctx)
 			return err
 		},
 	}
@@ -67,15 +68,15 @@ func TestReplicationWaitsHonorContext(t *testing.T) {
 	}
 }
 
-func TestSwapDataAtUnlocksAfterPanic(t *testing.T) {
+func TestSwapDataUnlocksAfterPanic(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "old")
 	src := e.NewTemp()
 	require.Panics(t, func() {
-		_ = e.SwapDataAt(t.Context(), src, func(*Tx) (int64, error) { panic("bug") })
+		_ = e.SwapData(t.Context(), src, func(*Tx) (int64, error) { panic("bug") })
 	})
 	require.True(t, exists(t, e, key("old")))
-	require.NoError(t, e.SwapData(src))
+	require.NoError(t, e.SwapData(context.Background(), src, nil))
 }
 
 func TestWaitHookRunsOnlyForWaits(t *testing.T) {
@@ -93,7 +94,7 @@ func TestWaitHookRunsOnlyForWaits(t *testing.T) {
 		require.NoError(t, NewApplier(e).ApplyCtx(ctx, recordOf(t, "a", "b")))
 		require.Empty(t, waits)
 		require.NoError(t, NewApplier(e).ApplyCtx(ctx, recordOf(t, "a", "held")))
-		require.NoError(t, e.SwapDataAt(ctx, e.NewTemp(), nil))
+		require.NoError(t, e.SwapData(ctx, e.NewTemp(), nil))
 		require.Equal(t, []time.Duration{time.Minute}, waits)
 	})
 }

@@ -101,12 +101,8 @@ func (e *Engine) TrySnapshot() (*Snapshot, error) {
 }
 
 // Snapshot takes a snapshot. If another one is open, it waits until that is closed or ctx is done. Waiting callers
-// are served in FIFO order.
-func (e *Engine) Snapshot(ctx context.Context) (*Snapshot, error) { return e.SnapshotWith(ctx, nil) }
-
-// SnapshotWith takes a snapshot, waiting for an open one to close as Snapshot does. If onSnapshot is not nil, it is
-// called at the instant of the snapshot, with all stripes held.
-func (e *Engine) SnapshotWith(ctx context.Context, onSnapshot func(*Tx)) (*Snapshot, error) {
+// are served in FIFO order. If onSnapshot is not nil, it is called at the instant of the snapshot, with all stripes held.
+func (e *Engine) Snapshot(ctx context.Context, onSnapshot func(*Tx)) (*Snapshot, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

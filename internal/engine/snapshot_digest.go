@@ -47,7 +47,7 @@ func (d Digest) plus(o Digest) (sum Digest) {
 // deleted yet. Other transactions continue meanwhile. It waits while another snapshot is open, and stops when ctx
 // is done. O(total bytes), spread over all processors.
 func (e *Engine) Digest(ctx context.Context) (Digest, error) {
-	snap, err := e.Snapshot(ctx)
+	snap, err := e.Snapshot(ctx, nil)
 	if err != nil {
 		return Digest{}, err
 	}

@@ -181,7 +181,7 @@ func TestSnapshotWaitersAreFIFO(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 3 {
 			wg.Go(func() {
-				c, err := e.Snapshot(t.Context())
+				c, err := e.Snapshot(t.Context(), nil)
 				if err != nil {
 					t.Error(err)
 					return
@@ -197,14 +197,14 @@ func TestSnapshotWaitersAreFIFO(t *testing.T) {
 		defer cancel()
 		_, err = e.Digest(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		_, err = e.Snapshot(ctx)
+		_, err = e.Snapshot(ctx, nil)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Empty(t, order)
 		require.True(t, c.HasWaiters())
 		c.Close()
 		wg.Wait()
 		require.Equal(t, []int{0, 1, 2}, order)
-		_, err = e.Snapshot(ctx)
+		_, err = e.Snapshot(ctx, nil)
 		require.ErrorIs(t, err, context.DeadlineExceeded,
 			"Snapshot must fail with an expired context even if no snapshot is running")
 		require.NotZero(t, digest(t, e))

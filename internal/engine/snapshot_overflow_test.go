@@ -26,7 +26,7 @@ func TestSnapshotOfOverflowBlocks(t *testing.T) {
 	setAll("before the snapshot")
 	want := e.dumpAll()
 
-	snapshot, err := e.Snapshot(t.Context())
+	snapshot, err := e.Snapshot(t.Context(), nil)
 	require.NoError(t, err)
 	defer snapshot.Close()
 	setAll("during the snapshot")

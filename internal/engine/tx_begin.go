@@ -277,7 +277,7 @@ func (tx *Tx) clearState(o options) {
 // loadReceivers finds out whether a journal and listeners receive the transaction's changes. The caller must hold a
 // stripe, which keeps the journal from being replaced.
 //
-// A lease calls it whenever it has locked its stripes again. Attach and ListenFor wait for leases that may have made
+// A lease calls it whenever it has locked its stripes again. Attach and Listen wait for leases that may have made
 // changes, but not for those that have yet to reserve a key for writing.
 func (tx *Tx) loadReceivers() {
 	if logging := tx.eng.journal.to.Load() != nil; tx.logging != logging {

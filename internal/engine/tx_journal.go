@@ -366,16 +366,9 @@ func (e *Engine) runOnChange() {
 }
 
 // PauseWrites makes Admit block, and so delays new writes, until release is called. Writes that have already passed
-// Admit continue, and so do expiration and eviction. If writes are already paused, PauseWrites blocks until that
-// pause has been released.
-func (e *Engine) PauseWrites() (release func()) {
-	release, _ = e.PauseWritesCtx(context.Background())
-	return release
-}
-
-// PauseWritesCtx is like [Engine.PauseWrites], but fails if ctx is done while another pause is in effect. The holder of
-// that pause may be waiting for a transaction.
-func (e *Engine) PauseWritesCtx(ctx context.Context) (release func(), err error) {
+// Admit continue, and so do expiration and eviction. If writes are already paused, PauseWrites waits until that pause
+// has been released, and fails if ctx is done first. The holder of that pause may be waiting for a transaction.
+func (e *Engine) PauseWrites(ctx context.Context) (release func(), err error) {
 	for !e.writePauseMu.TryLock() {
 		other := e.writePause.Load()
 		if other == nil { // the other pause is just beginning or ending

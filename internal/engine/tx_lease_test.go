@@ -106,7 +106,7 @@ func TestLeaseStress(t *testing.T) {
 		requireSum(t, e, keys)
 		e.Stats()
 		e.Position()
-		c, err := e.Snapshot(ctx)
+		c, err := e.Snapshot(ctx, nil)
 		require.NoError(t, err)
 		_, err = c.Digest(ctx)
 		require.NoError(t, err)

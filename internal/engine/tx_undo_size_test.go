@@ -129,7 +129,7 @@ func TestUndoBytesMatchesHeap(t *testing.T) {
 				change(t, e, all)
 				if observed {
 					e.Attach(e.Tap(func(Record) {}))
-					require.NoError(t, errOf(e.Listen(t.Context(), func([]Event) {})))
+					require.NoError(t, errOf(e.Listen(t.Context(), nil, func([]Event) {})))
 				}
 				before := heapInUse()
 				tx := e.Begin(Plan{AllKeys: true, Undo: true})

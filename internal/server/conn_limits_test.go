@@ -217,7 +217,7 @@ func TestTrackedKeysAreLimitedBySize(t *testing.T) {
 		p.send(wireCommand("GET", fmt.Sprint(i, strings.Repeat("x", 1<<20))))
 		p.want("$-1\r\n")
 	}
-	require.EqualValues(t, 63, s.eng.TrackedKeys())
+	require.EqualValues(t, 63, s.eng.TrackStats().Keys)
 }
 
 func TestNewConsumersAreRefusedFarOverMaxMemory(t *testing.T) {

@@ -171,7 +171,7 @@ func TestReplicaReconnectsAfterPanic(t *testing.T) {
 	primary.do("MULTI\r\nINCR n\r\nXADD s 1-1 f v\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n$3\r\n1-1\r\n")
 	until(t, func() bool { return replica.query("XLEN s") == ":1\r\n" })
 	replica.do("GET n", "$1\r\n1\r\n")
-	require.EqualValues(t, 1, e.Panics())
+	require.EqualValues(t, 1, e.Panics().Count)
 }
 
 // connectPanics is a hook that panics for the first connection.
@@ -195,5 +195,5 @@ func TestPanicWhileAccepting(t *testing.T) {
 	require.Empty(t, dial(t, addr).readUntilClosed())
 	dial(t, addr)
 	until(t, func() bool { return s.connected() == 1 })
-	require.EqualValues(t, 1, e.Panics())
+	require.EqualValues(t, 1, e.Panics().Count)
 }

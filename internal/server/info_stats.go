@@ -58,7 +58,7 @@ func infoStats(report *report) {
 	report.line("tracking_total_prefixes", tracking.Prefixes)
 	zero("unexpected_error_replies")
 	report.line("total_error_replies", st.errorReplies())
-	report.line("reside_panics", report.conn.srv.eng.Panics())
+	report.line("reside_panics", report.conn.srv.eng.Panics().Count)
 	zero("dump_payload_sanitizations")
 	report.line("total_reads_processed", st.reads.Load())
 	report.line("total_writes_processed", st.writes.Load())

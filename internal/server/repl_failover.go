@@ -134,7 +134,7 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 // stepDown pauses all writes, including those of the embedding program, until a replica has caught up. It then
 // makes the store a replica of that replica, and returns the new link.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
-	resume, err := s.eng.PauseWritesCtx(ctx)
+	resume, err := s.eng.PauseWrites(ctx)
 	if err != nil {
 		return nil, context.Cause(ctx)
 	}

@@ -184,7 +184,7 @@ func (n *fakeNode) lead(shard int) {
 	}
 	e := parent.Fork(n.front.Clock())
 	f := &fakeFork{Journal: e.Tap(func(engine.Record) {}), eng: e, front: n.front}
-	e.Lead(f, f, nil)
+	e.Lead(f, f, nil, nil)
 	n.forks[shard] = f
 	n.route(shard, sharding.Route{Fork: e})
 }

@@ -73,5 +73,5 @@ func TestShardedLowerTrackingLimitTrimsForks(t *testing.T) {
 	n, w := startSharded(t, 1, Options{})
 	dial3(t, n.addr, "NOLOOP").ask("MGET a b c")
 	w.do("CONFIG SET tracking-table-max-keys 1", "+OK\r\n")
-	require.EqualValues(t, 1, n.forks[0].eng.TrackedKeys())
+	require.EqualValues(t, 1, n.forks[0].eng.TrackStats().Keys)
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,7 +18,7 @@ const movedFirst = "-MOVED 0 127.0.0.1:1\r\n"
 func (n *fakeNode) demote() {
 	for shard, e := range n.copies {
 		n.route(shard, elsewhere)
-		require.NoError(n.t, e.SwapData(n.forks[shard].eng.Fork(n.front.Clock())))
+		require.NoError(n.t, e.SwapData(context.Background(), n.forks[shard].eng.Fork(n.front.Clock()), nil))
 		e.SetKeyFilter(nil)
 	}
 }

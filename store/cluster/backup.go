@@ -235,7 +235,7 @@ func (n *Node) writeCopy(ctx context.Context, shard int, stale bool, w io.Writer
 		}
 	}
 
-	snap, err := data.SnapshotWith(ctx, func(*engine.Tx) { discarded = data.Partial() })
+	snap, err := data.Snapshot(ctx, func(*engine.Tx) { discarded = data.Partial() })
 	if err != nil {
 		return err
 	}

@@ -177,7 +177,7 @@ func serverProblems(servers []server.Summary) (all []problem) {
 // programProblems returns the problems of the code that runs in this process, which every kind of store can have.
 func (h *Handler) programProblems() (all []problem) {
 	// The client of a remote store has an engine of its own.
-	last := slices.MaxFunc([]time.Time{h.eng.LastPanic(), bridge.Target(h.store).Engine.LastPanic()}, time.Time.Compare)
+	last := slices.MaxFunc([]time.Time{h.eng.Panics().Last, bridge.Target(h.store).Engine.Panics().Last}, time.Time.Compare)
 	if isRecent(last) {
 		all = append(all, warning("A panic was contained", "It occurred "+ago(last)+". The program's log has the details."))
 	}

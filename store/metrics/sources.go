@@ -84,7 +84,7 @@ func keyspaceOf(s *store.Store) keyspace {
 			k.TableHistory += e.HistoryMemory()
 			k.Hits += stats.Hits
 			k.Misses += stats.Misses
-			k.Panics += e.Panics()
+			k.Panics += e.Panics().Count
 		}
 	}
 	return k

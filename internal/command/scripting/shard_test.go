@@ -42,7 +42,7 @@ func startLeader(t *testing.T) *leader {
 	l, front := &leader{t: t}, engine.New(engine.Options{Databases: 1})
 	l.fork = front.Fork(&l.clock)
 	l.Journal = l.fork.Tap(func(engine.Record) { l.records.Add(1) })
-	l.fork.Lead(l, nil, nil)
+	l.fork.Lead(l, nil, nil, nil)
 	l.view = sharding.View{Shards: []sharding.Route{{Fork: l.fork}}, Nodes: []hashslot.Node{{Primary: hashslot.None}}}
 	srv := server.NewSharded(front, l, server.Options{})
 	require.NoError(t, srv.Start(nil))

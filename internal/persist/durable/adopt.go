@@ -49,7 +49,7 @@ func replace(ctx context.Context, e, newData *engine.Engine, onSwitch func(*engi
 		})
 	}
 
-	return e.SwapDataAt(ctx, newData, onSwitch)
+	return e.SwapData(ctx, newData, onSwitch)
 }
 
 func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at func(*engine.Tx)) error {

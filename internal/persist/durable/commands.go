@@ -103,7 +103,7 @@ func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) err
 	}
 
 	// Writes are paused first. Otherwise they could be acknowledged after the final snapshot and sync.
-	release := m.eng.PauseWrites()
+	release, _ := m.eng.PauseWrites(context.Background()) // the context is never done
 	err := m.finish(ctx, saveMode)
 	if err != nil && !force {
 		release()

@@ -34,7 +34,7 @@ func MergeTemp(
 	// also waits for all transactions, so it is not attempted if the store already has keys.
 	if m == nil && countKeys(e) == 0 {
 		keys := countKeys(temp)
-		err = e.SwapDataAt(ctx, temp, requireEmpty)
+		err = e.SwapData(ctx, temp, requireEmpty)
 		if err == nil {
 			counts.Added = keys
 		}
@@ -63,7 +63,7 @@ func countKeys(e *engine.Engine) (n int64) {
 	return n
 }
 
-// requireEmpty is a callback for SwapDataAt that allows the swap only if the engine has no keys and no function
+// requireEmpty is a callback for SwapData that allows the swap only if the engine has no keys and no function
 // libraries.
 func requireEmpty(tx *engine.Tx) (position int64, err error) {
 	for db := range tx.Engine().Databases() {

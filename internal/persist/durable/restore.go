@@ -70,7 +70,7 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 
 	// The log is suspended from the swap until the snapshot is durable. Without the pause, writes in that time would
 	// be rejected with ErrDisk.
-	release, err := m.eng.PauseWritesCtx(ctx)
+	release, err := m.eng.PauseWrites(ctx)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 	err = errRetry
 	for err == errRetry && ctx.Err() == nil {
 		m.journal.flushIf(func() bool { return true }, true)
-		err = m.eng.SwapDataAt(ctx, other, func(tx *engine.Tx) (int64, error) {
+		err = m.eng.SwapData(ctx, other, func(tx *engine.Tx) (int64, error) {
 			// The check comes first, because only a snapshot can restart the log once rebase has suspended it.
 			if err := check(); err != nil {
 				return 0, err
@@ -153,7 +153,7 @@ func (m *Manager) pauseAndReload(ctx context.Context) error {
 
 	// Each change between the snapshot and the swap forces a retry, so a busy store might never finish without the
 	// pause.
-	release, err := m.eng.PauseWritesCtx(ctx)
+	release, err := m.eng.PauseWrites(ctx)
 	if err != nil {
 		return err
 	}
@@ -186,13 +186,13 @@ func (m *Manager) reload(ctx context.Context) error {
 
 	// A change since the snapshot would be lost in the swap, so sameAs refuses it. At the same position the data is
 	// the same, and the log continues without a rebase.
-	if err = m.eng.SwapDataAt(ctx, other, sameAs(in.About().Position)); err != nil {
+	if err = m.eng.SwapData(ctx, other, sameAs(in.About().Position)); err != nil {
 		other.Close()
 	}
 	return err
 }
 
-// sameAs returns a callback for SwapDataAt that allows the swap only if the engine is still at position. Otherwise,
+// sameAs returns a callback for SwapData that allows the swap only if the engine is still at position. Otherwise,
 // for example after a key has expired, the callback returns errRetry.
 func sameAs(position int64) func(tx *engine.Tx) (int64, error) {
 	return func(tx *engine.Tx) (int64, error) {

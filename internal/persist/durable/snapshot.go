@@ -70,7 +70,7 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 	// the data, a replica that restarts from this snapshot would skip or repeat commands.
 	var history string
 	replInfo := t.replInfo
-	snap, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
+	snap, cutErr := t.eng.Snapshot(ctx, func(tx *engine.Tx) {
 		history = t.onSnapshot(tx)
 		if t.withReplInfo {
 			replInfo = tx.ReplInfo()

@@ -41,7 +41,7 @@ func newObserved(logging bool) *observed {
 // listen replaces the engine's listener with one for the events that f selects.
 func (o *observed) listen(t *testing.T, f *engine.EventFilter) {
 	o.stop()
-	stop, err := o.eng.ListenFor(t.Context(), f, func(events []engine.Event) {
+	stop, err := o.eng.Listen(t.Context(), f, func(events []engine.Event) {
 		for _, e := range events {
 			o.seen = append(o.seen, e.Name.String()+" "+e.Key)
 		}

@@ -153,7 +153,7 @@ func (n *fakeNode) route(shard int, r sharding.Route) {
 func (n *fakeNode) lead(shard int) {
 	e := n.copies[shard].Fork(n.front.Clock())
 	f := &fakeFork{Journal: e.Tap(func(engine.Record) {}), eng: e, committed: n.copies[shard], front: n.front}
-	e.Lead(f, f, nil)
+	e.Lead(f, f, nil, nil)
 	n.forks[shard] = f
 	n.route(shard, sharding.Route{Fork: e})
 }
@@ -162,7 +162,7 @@ func (n *fakeNode) lead(shard int) {
 func (n *fakeNode) discard(shard int) {
 	e := n.copies[shard]
 	e.SetKeyFilter(func(int, []byte) bool { return false })
-	must(0, e.SwapData(e.NewTemp()))
+	must(0, e.SwapData(context.Background(), e.NewTemp(), nil))
 }
 
 // A fakeFork is the journal and the broker of a fork. It updates the shard's copy before a write is acknowledged.
@@ -198,7 +198,7 @@ func (f *fakeFork) AwaitCommit(_ context.Context, m engine.CommitPoint) error {
 	}
 	f.copying.Lock()
 	defer f.copying.Unlock()
-	return f.committed.SwapData(f.eng.Fork(f.front.Clock()))
+	return f.committed.SwapData(context.Background(), f.eng.Fork(f.front.Clock()), nil)
 }
 
 // stall delays commits until resume is called.

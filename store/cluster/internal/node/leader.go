@@ -210,7 +210,7 @@ func (l *leadership) startFork(readOnly error) {
 			l.journal = journal.New(front.Clock(), &node.broker, node.signal)
 			l.inheritOptions()
 			l.limitLevel(node.Topology())
-			fork.LeadReadOnly(l.journal, l.journal, front.Log(), readOnly)
+			fork.Lead(l.journal, l.journal, front.Log(), readOnly)
 			l.phase = serving
 			node.changed = true
 		})

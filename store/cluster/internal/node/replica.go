@@ -127,7 +127,7 @@ func (r *replica) serve(data *engine.Engine) error {
 	// The filter is lifted after the swap, or a local read could take the empty copy for the shard's data.
 	defer r.eng.SetKeyFilter(nil)
 	r.hidden = nil
-	return r.eng.SwapData(data)
+	return r.eng.SwapData(context.Background(), data, nil)
 }
 
 // discard submits the deletion of all data.
@@ -141,7 +141,7 @@ func (r *replica) discard() {
 func (r *replica) clear() error {
 	// The filter is set before the swap, or a local read could find that an existing key is missing.
 	r.eng.SetKeyFilter(noKeys)
-	return r.eng.SwapData(r.eng.NewTemp())
+	return r.eng.SwapData(context.Background(), r.eng.NewTemp(), nil)
 }
 
 // hide is like discard, but keeps the data for unhide.

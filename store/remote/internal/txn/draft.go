@@ -52,7 +52,7 @@ func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 		if err := t.moveHidden(t.local.db, t.local.scratch); err != nil {
 			return nil, err
 		}
-		if t.call.unlisten, err = t.local.eng.Listen(context.WithoutCancel(ctx), t.call.listen); err != nil {
+		if t.call.unlisten, err = t.local.eng.Listen(context.WithoutCancel(ctx), nil, t.call.listen); err != nil {
 			return nil, err
 		}
 	}
