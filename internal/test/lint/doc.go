@@ -2,6 +2,7 @@
 //
 //	imports    packages import only the layers below them; see the table in imports_test.go
 //	runner     transactions begin through package runner
+//	engine     Engine gains no exported methods, and asks package protected only about its rules
 //	clock      the engine, containers and ops get the time and random numbers from the engine
 //	seeds      tests get their random numbers from package testenv or from a constant seed
 //	time       tests set no upper bound on wall time, other than a hang guard of minutes
