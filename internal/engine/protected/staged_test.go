@@ -18,7 +18,7 @@ func TestCutStaged(t *testing.T) {
 		require.Equal(t, records, key)
 		require.Nil(t, protected.GroupOf([]byte(name)))
 	}
-	for _, name := range []string{records, records + protected.StagedMarker + "mine", staged + ":more"} {
+	for _, name := range []string{records, records + protected.StagedMarker + "mine", staged + ":more", staged + "{}", staged + "{1"} {
 		_, ok := protected.CutStaged(name)
 		require.False(t, ok, name)
 	}

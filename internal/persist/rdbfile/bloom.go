@@ -18,8 +18,9 @@ import (
 // Effects carry a header with all the numbers first, and then the bits; see package bloom.
 var bloomType = dataType{
 	name: "MBbloom--", parts: 1,
-	modules:        map[uint64]layout{2: bloomLayout{}, 3: bloomLayout{}, 4: bloomLayout{expansion: true}},
-	chooseEncoding: moduleEncoding(4), element: (*encoder).bloomPiece, end: (*encoder).endModule,
+	modules:        []layout{2: bloomLayout{}, 3: bloomLayout{}, 4: bloomLayout{expansion: true}},
+	chooseEncoding: func(k *keyState, _ int64, _ [][]byte) valueEncoding { return moduleEncoding(k, 4) },
+	element:        (*encoder).bloomPiece, end: (*encoder).endModule,
 }
 
 type bloomLayout struct{ expansion bool }

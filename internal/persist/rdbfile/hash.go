@@ -9,7 +9,7 @@ import (
 
 var hashType = dataType{
 	name: "hash", parts: 3,
-	reads: map[valueType]layout{
+	reads: []layout{
 		typeHash:         counted(plainField),
 		typeZipmap:       packed{walkZipmap, 2, packedField},
 		typeHashZiplist:  packed{walkZiplist, 2, packedField},

@@ -11,8 +11,9 @@ import (
 // has CBOR instead of text.
 var jsonType = dataType{
 	name: "ReJSON-RL", parts: 1,
-	modules:        map[uint64]layout{2: jsonLayout{}, 3: jsonLayout{}, 4: jsonLayout{cbor: true}},
-	chooseEncoding: moduleEncoding(3), element: (*encoder).json, end: (*encoder).endModule,
+	modules:        []layout{2: jsonLayout{}, 3: jsonLayout{}, 4: jsonLayout{cbor: true}},
+	chooseEncoding: func(k *keyState, _ int64, _ [][]byte) valueEncoding { return moduleEncoding(k, 3) },
+	element:        (*encoder).json, end: (*encoder).endModule,
 }
 
 type jsonLayout struct{ cbor bool }

@@ -38,7 +38,7 @@ func ReadLibraries(b []byte) (sources [][]byte, err error) {
 		switch op := in.byte(); {
 		case op == opFunction2:
 			sources = append(sources, bytes.Clone(in.str()))
-		case p.newer() && readings[typeOf(op, p.valkey())] == nil:
+		case p.newer() && readingOf(typeOf(op, p.valkey())) == nil:
 			in.unknownType(op)
 		default:
 			return nil, ErrNoLibrary

@@ -8,7 +8,7 @@ import (
 
 var listType = dataType{
 	name: "list", parts: 1,
-	reads: map[valueType]layout{
+	reads: []layout{
 		typeList:        counted(oneString),
 		typeListZiplist: packed{walkZiplist, 1, oneWord},
 		typeQuicklist:   nodes{packed{walkZiplist, 1, oneWord}, false},

@@ -43,23 +43,25 @@ func (in *input) moduleOf(t valueType) (how *reading, name string) {
 	}
 	id := in.count()
 	name = moduleName(id)
+	version := int(id % 1024)
 	for kind, d := range types {
-		if d != nil && d.name == name && d.modules[id%1024] != nil && t == typeModule2 {
-			return &reading{d.modules[id%1024], int64(kind)}, name
+		if d == nil || d.name != name || t != typeModule2 {
+			continue
+		}
+		if version < len(d.modules) && d.modules[version] != nil {
+			return &reading{d.modules[version], int64(kind)}, name
 		}
 	}
 	return nil, name
 }
 
-// moduleEncoding returns a dataType.chooseEncoding function for the given version of a module's encoding.
-func moduleEncoding(version uint64) func(*keyState, int64, [][]byte) valueEncoding {
-	return func(k *keyState, _ int64, _ [][]byte) valueEncoding {
-		var id uint64
-		for _, c := range k.typ.name {
-			id = id<<6 | uint64(strings.IndexRune(nameAlphabet, c))
-		}
-		return valueEncoding{typ: typeModule2, head: appendLength(nil, id<<10|version), uncounted: true}
+// moduleEncoding returns the given version of the encoding of k's type, which is a module's.
+func moduleEncoding(k *keyState, version uint64) valueEncoding {
+	var id uint64
+	for _, c := range k.typ.name {
+		id = id<<6 | uint64(strings.IndexRune(nameAlphabet, c))
 	}
+	return valueEncoding{typ: typeModule2, head: appendLength(nil, id<<10|version), uncounted: true}
 }
 
 // moduleOpcode reads the opcode of an item, which must be want.

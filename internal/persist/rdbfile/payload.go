@@ -131,10 +131,10 @@ func (p *payload) valueType() (*reading, error) {
 			return how, in.err
 		}
 		in.fail(&UnsupportedError{File: in.name, Skipped: Skipped{What: what, Module: module}})
-	case readings[t] == nil:
+	case readingOf(t) == nil:
 		in.unknownType(b)
 	}
-	return readings[t], in.err
+	return readingOf(t), in.err
 }
 
 // value decodes the payload of a key.

@@ -257,7 +257,7 @@ func (r *Reader) library() {
 
 // beginKey reads a key name and the start of its value, which has type t.
 func (r *Reader) beginKey(t valueType) {
-	how := readings[t]
+	how := readingOf(t)
 	if how == nil {
 		if name, _ := unsupportedType(t); name == "" { // it may be an opcode, so a key name need not follow
 			r.in.unknownType(byte(t))

@@ -2,7 +2,7 @@ package rdbfile
 
 var setType = dataType{
 	name: "set", parts: 1,
-	reads: map[valueType]layout{
+	reads: []layout{
 		typeSet:         counted(oneString),
 		typeIntset:      packed{walkIntset, 1, oneWord},
 		typeSetListpack: packed{walkListpack, 1, oneWord},

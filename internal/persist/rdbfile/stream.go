@@ -21,7 +21,7 @@ import (
 // Effects carry the same data as pieces; see package stream. In RDB, an ID is either 16 raw bytes or two lengths.
 var streamType = dataType{
 	name: "stream", parts: 1,
-	reads: map[valueType]layout{
+	reads: []layout{
 		typeStream:  streamLayout{},
 		typeStream2: streamLayout{counts: true},
 		typeStream3: streamLayout{counts: true, active: true},

@@ -2,6 +2,7 @@ package rdbfile
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/residedb/reside/internal/effect"
 )
@@ -75,12 +76,12 @@ const (
 // dataType describes how one data type is read from and written to RDB files. Each is defined in the source file of
 // the same name.
 type dataType struct {
-	name   string               // as reported by TYPE
-	parts  int                  // blobs per element in an effect
-	reads  map[valueType]layout // decoders, by encoding
-	writes valueType            // default encoding for writing
+	name   string    // as reported by TYPE
+	parts  int       // blobs per element in an effect
+	reads  []layout  // decoders, by encoding
+	writes valueType // default encoding for writing
 	// modules holds the decoders of a type that Redis implements in a module, by the version of the encoding.
-	modules map[uint64]layout
+	modules []layout
 	// element encodes one element.
 	element func(e *encoder, parts [][]byte) error
 	// chooseEncoding selects the encoding of a value from the flags of its Build effect and its first elements. If
@@ -116,19 +117,30 @@ type reading struct {
 	kind int64
 }
 
-// readings holds the decoders of all supported encodings, indexed by valueType.
-var readings = readingsOf(types[:])
+// readings holds the decoders of all supported encodings, indexed by valueType. An initializer would link them into
+// every program.
+var (
+	readings     [2 * ofValkey]*reading
+	readingsOnce sync.Once
+)
 
-func readingsOf(types []*dataType) (all [2 * ofValkey]*reading) {
+// readingOf returns the decoder of an encoding, or nil.
+func readingOf(t valueType) *reading {
+	readingsOnce.Do(fillReadings)
+	return readings[t]
+}
+
+func fillReadings() {
 	for kind, d := range types {
 		if d == nil {
 			continue
 		}
 		for t, l := range d.reads {
-			all[t] = &reading{l, int64(kind)}
+			if l != nil {
+				readings[t] = &reading{l, int64(kind)}
+			}
 		}
 	}
-	return all
 }
 
 // unsupportedType returns a description of the unsupported value type t, and whether such a value can be skipped.

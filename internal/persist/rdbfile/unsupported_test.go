@@ -201,7 +201,7 @@ func TestOnlyRecentPayloadsMayLackChecksum(t *testing.T) {
 
 func TestEmptyRecordsOfBundledModulesAreIgnored(t *testing.T) {
 	read := func(module, items string) (Report, error) {
-		id := moduleEncoding(20)(&keyState{typ: &dataType{name: module}}, 0, nil).head
+		id := moduleEncoding(&keyState{typ: &dataType{name: module}}, 20).head
 		_, report, err := readAll(fileOf("REDIS0011", "\xf7"+string(id)+"\x02\x01"+items+"\x00"+plainKey), Options{})
 		return report, err
 	}

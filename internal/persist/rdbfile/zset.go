@@ -9,28 +9,25 @@ import (
 
 var zsetType = dataType{
 	name: "zset", parts: 2,
-	reads: map[valueType]layout{
-		typeZSet:         scored((*input).scoreText),
-		typeZSet2:        scored((*input).scoreBits),
+	reads: []layout{
+		typeZSet:         counted(func(v *value) { scoredMember(v, (*input).scoreText) }),
+		typeZSet2:        counted(func(v *value) { scoredMember(v, (*input).scoreBits) }),
 		typeZSetZiplist:  packed{walkZiplist, 2, packedMember},
 		typeZSetListpack: packed{walkListpack, 2, packedMember},
 	},
 	writes: typeZSet2, element: (*encoder).member,
 }
 
-// scored returns a decoder for a sorted set in which each member is followed by its score. The callback read
-// decodes one score.
-func scored(read func(*input) (score float64, ok bool)) layout {
-	return counted(func(v *value) {
-		v.first = append(v.first[:0], v.in.str()...)
-		at := v.in.offset()
-		score, ok := read(v.in)
-		if !ok {
-			v.in.corruptAt(at, "sorted set score is not a number")
-			return
-		}
-		v.member(v.first, score)
-	})
+// scoredMember decodes a member that is followed by its score. The callback read decodes the score.
+func scoredMember(v *value, read func(*input) (score float64, ok bool)) {
+	v.first = append(v.first[:0], v.in.str()...)
+	at := v.in.offset()
+	score, ok := read(v.in)
+	if !ok {
+		v.in.corruptAt(at, "sorted set score is not a number")
+		return
+	}
+	v.member(v.first, score)
 }
 
 // scoreBits reads a score stored as an 8-byte float. ok is false for NaN.

@@ -12,7 +12,8 @@ type encoder struct {
 // anyInts marks an effect with a variable number of integers.
 const anyInts = -1
 
-// encoders holds the encoder for each effect that can occur in a record.
+// encoders holds the encoder for each effect that can occur in a record. A call in this table would link all
+// encoders into every program.
 var encoders = [...]encoder{
 	effect.Delete:   {0, 0, (*Writer).delete},
 	effect.Deadline: {1, 0, (*Writer).deadline},
@@ -32,15 +33,15 @@ var encoders = [...]encoder{
 	effect.ListRemove: {1, 1, (*Writer).listRemove},
 	effect.ListTrim:   {2, 0, (*Writer).listTrim},
 
-	effect.SetAdd:    {0, 1, elements("SADD")},
-	effect.SetRemove: {0, 1, elements("SREM")},
+	effect.SetAdd:    {0, 1, (*Writer).setAdd},
+	effect.SetRemove: {0, 1, (*Writer).setRemove},
 
 	effect.ZSetPut:         {anyInts, 1, (*Writer).zsetPut},
-	effect.ZSetRemove:      {0, 1, elements("ZREM")},
+	effect.ZSetRemove:      {0, 1, (*Writer).zsetRemove},
 	effect.ZSetRemoveRange: {2, 0, (*Writer).zsetRemoveRange},
 
 	effect.HashPut:      {0, 2, (*Writer).hashPut},
-	effect.HashDelete:   {0, 1, elements("HDEL")},
+	effect.HashDelete:   {0, 1, (*Writer).hashDelete},
 	effect.HashDeadline: {1, 1, (*Writer).hashDeadline},
 
 	effect.StreamAdd:          {2, 2, (*Writer).streamAdd},
@@ -58,11 +59,11 @@ var encoders = [...]encoder{
 	effect.StreamWindow:       {2, 0, (*Writer).streamWindow},
 	effect.StreamRemember:     {3, 2, (*Writer).streamRemember},
 
-	effect.JSONPut:    {0, 2, addressable(jsonValues("JSON.SET"))},
-	effect.JSONRemove: {0, 1, addressable(jsonValues("JSON.DEL"))},
-	effect.JSONInsert: {2, 2, addressable((*Writer).jsonInsert)},
-	effect.JSONCut:    {2, 1, addressable((*Writer).jsonCut)},
-	effect.JSONExtend: {0, 2, addressable(jsonValues("JSON.STRAPPEND"))},
+	effect.JSONPut:    {0, 2, (*Writer).jsonPut},
+	effect.JSONRemove: {0, 1, (*Writer).jsonRemove},
+	effect.JSONInsert: {2, 2, (*Writer).jsonInsert},
+	effect.JSONCut:    {2, 1, (*Writer).jsonCut},
+	effect.JSONExtend: {0, 2, (*Writer).jsonExtend},
 
 	effect.BloomCreate: {0, 1, (*Writer).encodeBloom},
 	effect.BloomAdd:    {0, 1, (*Writer).bloomAdd},
@@ -77,10 +78,14 @@ func encoderFor(op effect.Op) *encoder {
 	return &encoders[op]
 }
 
-// elements returns an encode function that writes the named command with the effect's key and elements.
-func elements(name string) func(*Writer, *effect.Effect) error {
-	return func(w *Writer, ef *effect.Effect) error {
-		w.each(name, ef.Key, ef.Blobs, 1)
-		return nil
-	}
+func (w *Writer) setAdd(ef *effect.Effect) error     { return w.elements("SADD", ef) }
+func (w *Writer) setRemove(ef *effect.Effect) error  { return w.elements("SREM", ef) }
+func (w *Writer) zsetRemove(ef *effect.Effect) error { return w.elements("ZREM", ef) }
+func (w *Writer) hashDelete(ef *effect.Effect) error { return w.elements("HDEL", ef) }
+func (w *Writer) encodeList(ef *effect.Effect) error { return w.elements("RPUSH", ef) }
+
+// elements writes the named command with the effect's key and elements.
+func (w *Writer) elements(name string, ef *effect.Effect) error {
+	w.each(name, ef.Key, ef.Blobs, 1)
+	return nil
 }

@@ -34,14 +34,10 @@ func TooDeep(ef *effect.Effect) bool {
 var errUnaddressable = fmt.Errorf("%w: %w", ErrVersion,
 	asynclog.Errorf("no JSON path selects a member whose name starts with a space"))
 
-// addressable returns an encode function that calls encode if Redis can address the effect's location.
-func addressable(encode func(*Writer, *effect.Effect) error) func(*Writer, *effect.Effect) error {
-	return func(w *Writer, ef *effect.Effect) error {
-		if _, whole := jsondoc.Location(ef.Blobs[0]).Addressable(); !whole {
-			return errUnaddressable
-		}
-		return encode(w, ef)
-	}
+// isAddressable reports whether Redis can address the location of a JSON effect.
+func isAddressable(ef *effect.Effect) bool {
+	_, whole := jsondoc.Location(ef.Blobs[0]).Addressable()
+	return whole
 }
 
 // jsonCommand begins the named command with the effect's key and location, and n more arguments.
@@ -51,16 +47,24 @@ func (w *Writer) jsonCommand(name string, ef *effect.Effect, n int) {
 	w.args(ef.Key, jsondoc.Location(ef.Blobs[0]).AppendPath(nil))
 }
 
-// jsonValues returns an encode function that writes the named command with the effect's location and values.
-func jsonValues(name string) func(*Writer, *effect.Effect) error {
-	return func(w *Writer, ef *effect.Effect) error {
-		w.jsonCommand(name, ef, len(ef.Blobs)-1)
-		w.args(ef.Blobs[1:]...)
-		return nil
+func (w *Writer) jsonPut(ef *effect.Effect) error    { return w.jsonValues("JSON.SET", ef) }
+func (w *Writer) jsonRemove(ef *effect.Effect) error { return w.jsonValues("JSON.DEL", ef) }
+func (w *Writer) jsonExtend(ef *effect.Effect) error { return w.jsonValues("JSON.STRAPPEND", ef) }
+
+// jsonValues writes the named command with the effect's location and values.
+func (w *Writer) jsonValues(name string, ef *effect.Effect) error {
+	if !isAddressable(ef) {
+		return errUnaddressable
 	}
+	w.jsonCommand(name, ef, len(ef.Blobs)-1)
+	w.args(ef.Blobs[1:]...)
+	return nil
 }
 
 func (w *Writer) jsonInsert(ef *effect.Effect) error {
+	if !isAddressable(ef) {
+		return errUnaddressable
+	}
 	index := ef.Ints[0]
 	w.inBatches(ef.Blobs[1:], 1, func(values [][]byte) {
 		w.jsonCommand("JSON.ARRINSERT", ef, 1+len(values))
@@ -72,6 +76,9 @@ func (w *Writer) jsonInsert(ef *effect.Effect) error {
 }
 
 func (w *Writer) jsonCut(ef *effect.Effect) error {
+	if !isAddressable(ef) {
+		return errUnaddressable
+	}
 	index := ef.Ints[0]
 	count := ef.Ints[1]
 	if count == 1 {

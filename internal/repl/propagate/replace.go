@@ -8,8 +8,8 @@ var collectionEncoders = [...]struct {
 	parts  int
 	encode func(w *Writer, ef *effect.Effect) error
 }{
-	effect.List:   {1, elements("RPUSH")},
-	effect.Set:    {1, elements("SADD")},
+	effect.List:   {1, (*Writer).encodeList},
+	effect.Set:    {1, (*Writer).setAdd},
 	effect.ZSet:   {2, (*Writer).encodeZSet},
 	effect.Hash:   {3, (*Writer).encodeHash},
 	effect.Stream: {1, (*Writer).encodeStream},
