@@ -90,7 +90,8 @@
 //
 //  1. Declare it in internal/effect/op.go, with a number that no effect has ever had, a name, and a description of its
 //     operands.
-//  2. Add it to the operations in the type's file, with its operand counts, how it is applied, and its keyspace event.
+//  2. Add it to the operations in the type's file, with its operand counts and how it is applied. Add its keyspace
+//     event to defaultEvents.
 //  3. Translate it to Redis commands for replicas, in the type's file in internal/repl/propagate.
 //  4. Test the change, its rollback and its replay.
 //  5. Give it a feature level in internal/effect/level.go, so that a cluster does not use it while it has older nodes.

@@ -116,16 +116,60 @@ func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 // defaultEvent returns the keyspace event for an effect whose command did not choose one with Tx.As. It is the
 // event of the Redis command that replicas receive for the effect.
 func defaultEvent(op effect.Op, ints []int64) event.Name {
-	names := &operationOf(op).events
+	names := &defaultEvents[op]
 	if len(ints) > 0 && ints[0] != 0 && names[1] != event.None {
 		return names[1]
 	}
 	return names[0]
 }
 
-// fixedEvent returns the value of the field operation.events for an effect that always sends the same keyspace
-// event, whatever its arguments.
-func fixedEvent(name event.Name) [2]event.Name { return [2]event.Name{name} }
+// defaultEvents holds the results of defaultEvent. The second name applies if the first integer is not 0, as for the
+// tail of a list or a TTL that is set. The names are not in the tables of operations, so that only a program that
+// recovers or replicates data links the code that applies effects.
+var defaultEvents = [256][2]event.Name{
+	effect.Delete:   {event.Del},
+	effect.Deadline: {event.Persist, event.Expire},
+	effect.Replace:  {event.Restore},
+
+	effect.StringPut:   {event.Set},
+	effect.StringWrite: {event.SetRange},
+
+	effect.ListPush:   {event.LPush, event.RPush},
+	effect.ListPop:    {event.LPop, event.RPop},
+	effect.ListSet:    {event.LSet},
+	effect.ListInsert: {event.LInsert},
+	effect.ListRemove: {event.LRem},
+	effect.ListTrim:   {event.LTrim},
+
+	effect.SetAdd:    {event.SAdd},
+	effect.SetRemove: {event.SRem},
+
+	effect.ZSetPut:         {event.ZAdd},
+	effect.ZSetRemove:      {event.ZRem},
+	effect.ZSetRemoveRange: {event.ZRemRangeByRank},
+
+	effect.HashPut:      {event.HSet},
+	effect.HashUpdate:   {event.HSet},
+	effect.HashDelete:   {event.HDel},
+	effect.HashDeadline: {event.HPersist, event.HExpire},
+
+	effect.StreamAdd:          {event.XAdd},
+	effect.StreamDelete:       {event.XDel},
+	effect.StreamTrim:         {event.XTrim},
+	effect.StreamState:        {event.XSetID},
+	effect.StreamGroupDrop:    {event.XGroupDestroy},
+	effect.StreamConsumerDrop: {event.XGroupDelConsumer},
+
+	effect.JSONPut:    {event.JSONSet},
+	effect.JSONRemove: {event.JSONDel},
+	effect.JSONInsert: {event.JSONArrInsert},
+	effect.JSONCut:    {event.JSONArrTrim},
+	effect.JSONExtend: {event.JSONStrAppend},
+
+	effect.BloomCreate: {event.BloomReserve},
+	effect.BloomAdd:    {event.BloomAdd},
+	effect.BloomWrite:  {event.BloomAdd},
+}
 
 // deliverEvents passes the queued events to all listeners, and publishes the queued messages and keyspace
 // notifications.

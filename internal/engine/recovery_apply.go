@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Apply applies one record atomically, with all stripes held and with the record's time as the transaction's time.
@@ -63,14 +62,14 @@ func (anyKind) operations() []operation { return keyOperations[:] }
 
 // keyOperations lists the type-independent effects, except those that occur only in snapshots.
 var keyOperations = [...]operation{
-	effect.Delete:      {0, 0, applyDelete, fixedEvent(event.Del)},
-	effect.Deadline:    {1, 0, applyDeadline, [2]event.Name{event.Persist, event.Expire}},
-	effect.Rename:      {1, 1, applyRename, fixedEvent(event.None)}, // notifyRename sends the events
-	effect.Replace:     {3, 1, applyReplace, fixedEvent(event.Restore)},
-	effect.FlushDB:     {0, 0, applyFlushDB, fixedEvent(event.None)},
-	effect.SwapDB:      {1, 0, applySwapDB, fixedEvent(event.None)},
-	effect.Library:     {0, 0, applyLibrary, fixedEvent(event.None)},
-	effect.SetReplInfo: {anyInts, 0, applyReplInfo, fixedEvent(event.None)},
+	effect.Delete:      {0, 0, applyDelete},
+	effect.Deadline:    {1, 0, applyDeadline},
+	effect.Rename:      {1, 1, applyRename},
+	effect.Replace:     {3, 1, applyReplace},
+	effect.FlushDB:     {0, 0, applyFlushDB},
+	effect.SwapDB:      {1, 0, applySwapDB},
+	effect.Library:     {0, 0, applyLibrary},
+	effect.SetReplInfo: {anyInts, 0, applyReplInfo},
 }
 
 func applyDelete(tx *Tx, k Key, _ *effect.Effect) error {

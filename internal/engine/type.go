@@ -2,7 +2,6 @@ package engine
 
 import (
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Kind is the data type of a value.
@@ -93,9 +92,6 @@ type dataType interface {
 type operation struct {
 	ints, blobs int // exact number of integers (or anyInts), and minimum number of blobs
 	run         func(tx *Tx, k Key, ef *effect.Effect) error
-	// The default event names, unless the command overrides them with Tx.As. The second applies if the first
-	// integer is not 0, as for the tail of a list or a TTL that is set.
-	events [2]event.Name
 }
 
 const anyInts = -1

@@ -3,7 +3,6 @@ package engine
 import (
 	"github.com/residedb/reside/internal/ds/bloom"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Bloom returns the value of an entry of kind Bloom.
@@ -106,9 +105,9 @@ func (tx *Tx) BloomWrite(k Key, offset int64, bits []byte) error {
 }
 
 var bloomOperations = [...]operation{
-	effect.BloomCreate & 15: {0, 1, applyBloom, fixedEvent(event.BloomReserve)},
-	effect.BloomAdd & 15:    {0, 1, applyBloom, fixedEvent(event.BloomAdd)},
-	effect.BloomWrite & 15:  {1, 1, applyBloom, fixedEvent(event.BloomAdd)},
+	effect.BloomCreate & 15: {0, 1, applyBloom},
+	effect.BloomAdd & 15:    {0, 1, applyBloom},
+	effect.BloomWrite & 15:  {1, 1, applyBloom},
 }
 
 func applyBloom(tx *Tx, k Key, ef *effect.Effect) error {

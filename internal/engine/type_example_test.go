@@ -12,7 +12,10 @@ import (
 // file is everything that the engine needs to support it.
 const Notes Kind = 14
 
-func init() { kinds[Notes] = notesKind{} }
+func init() {
+	kinds[Notes] = notesKind{}
+	defaultEvents[NotesAdd][0] = event.RPush
+}
 
 // Note is an element of a Notes value.
 type Note struct {
@@ -116,7 +119,7 @@ const NotesAdd effect.Op = 14<<4 + 0
 var notesOperations = [...]operation{
 	NotesAdd & 15: {0, 1, func(tx *Tx, k Key, ef *effect.Effect) error {
 		return tx.AddNote(k, ef.Blobs[0], ef.Blobs[1:]...)
-	}, fixedEvent(event.RPush)},
+	}},
 }
 
 // AddNote appends a note to the value at k, creating the key if necessary.

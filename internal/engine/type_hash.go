@@ -434,10 +434,10 @@ func (tx *Tx) LiveHash(e *Entry) (hash.Live, error) {
 }
 
 var hashOperations = [...]operation{
-	effect.HashPut & 15:      {0, 2, applyHashPut, fixedEvent(event.HSet)},
-	effect.HashUpdate & 15:   {0, 2, applyHashPut, fixedEvent(event.HSet)},
-	effect.HashDelete & 15:   {0, 1, applyHashDelete, fixedEvent(event.HDel)},
-	effect.HashDeadline & 15: {1, 1, applyHashDeadline, [2]event.Name{event.HPersist, event.HExpire}},
+	effect.HashPut & 15:      {0, 2, applyHashPut},
+	effect.HashUpdate & 15:   {0, 2, applyHashPut},
+	effect.HashDelete & 15:   {0, 1, applyHashDelete},
+	effect.HashDeadline & 15: {1, 1, applyHashDeadline},
 }
 
 func applyHashPut(tx *Tx, k Key, ef *effect.Effect) error {

@@ -49,11 +49,11 @@ func (tx *Tx) JSONDelete(k Key) error {
 }
 
 var jsonOperations = [...]operation{
-	effect.JSONPut & 15:    {0, 2, applyJSONEdit, fixedEvent(event.JSONSet)},
-	effect.JSONRemove & 15: {0, 1, applyJSONEdit, fixedEvent(event.JSONDel)},
-	effect.JSONInsert & 15: {2, 2, applyJSONEdit, fixedEvent(event.JSONArrInsert)},
-	effect.JSONCut & 15:    {2, 1, applyJSONEdit, fixedEvent(event.JSONArrTrim)},
-	effect.JSONExtend & 15: {0, 2, applyJSONEdit, fixedEvent(event.JSONStrAppend)},
+	effect.JSONPut & 15:    {0, 2, applyJSONEdit},
+	effect.JSONRemove & 15: {0, 1, applyJSONEdit},
+	effect.JSONInsert & 15: {2, 2, applyJSONEdit},
+	effect.JSONCut & 15:    {2, 1, applyJSONEdit},
+	effect.JSONExtend & 15: {0, 2, applyJSONEdit},
 }
 
 func applyJSONEdit(tx *Tx, key Key, ef *effect.Effect) error {

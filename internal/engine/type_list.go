@@ -6,7 +6,6 @@ import (
 
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // List returns the value of an entry of kind List.
@@ -297,12 +296,12 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 }
 
 var listOperations = [...]operation{
-	effect.ListPush & 15:   {1, 1, applyListPush, [2]event.Name{event.LPush, event.RPush}},
-	effect.ListPop & 15:    {2, 0, applyListPop, [2]event.Name{event.LPop, event.RPop}},
-	effect.ListSet & 15:    {1, 1, applyListSet, fixedEvent(event.LSet)},
-	effect.ListInsert & 15: {1, 1, applyListInsert, fixedEvent(event.LInsert)},
-	effect.ListRemove & 15: {1, 1, applyListRemove, fixedEvent(event.LRem)},
-	effect.ListTrim & 15:   {2, 0, applyListTrim, fixedEvent(event.LTrim)},
+	effect.ListPush & 15:   {1, 1, applyListPush},
+	effect.ListPop & 15:    {2, 0, applyListPop},
+	effect.ListSet & 15:    {1, 1, applyListSet},
+	effect.ListInsert & 15: {1, 1, applyListInsert},
+	effect.ListRemove & 15: {1, 1, applyListRemove},
+	effect.ListTrim & 15:   {2, 0, applyListTrim},
 }
 
 func applyListPush(tx *Tx, k Key, ef *effect.Effect) error {

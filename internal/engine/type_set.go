@@ -5,7 +5,6 @@ import (
 
 	"github.com/residedb/reside/internal/ds/set"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Set returns the value of an entry of kind Set.
@@ -113,8 +112,8 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 }
 
 var setOperations = [...]operation{
-	effect.SetAdd & 15:    {0, 1, applySetAdd, fixedEvent(event.SAdd)},
-	effect.SetRemove & 15: {0, 1, applySetRemove, fixedEvent(event.SRem)},
+	effect.SetAdd & 15:    {0, 1, applySetAdd},
+	effect.SetRemove & 15: {0, 1, applySetRemove},
 }
 
 func applySetAdd(tx *Tx, k Key, ef *effect.Effect) error {

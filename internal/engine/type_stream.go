@@ -6,7 +6,6 @@ import (
 
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Stream returns the value of an entry of kind Stream.
@@ -172,22 +171,22 @@ func decodeIDs(ints []int64) []stream.ID {
 }
 
 var streamOperations = [...]operation{
-	effect.StreamAdd & 15:    {2, 2, applyStreamAdd, fixedEvent(event.XAdd)},
-	effect.StreamDelete & 15: {anyInts, 0, applyStreamDelete, fixedEvent(event.XDel)},
-	effect.StreamTrim & 15:   {2, 0, applyStreamTrim, fixedEvent(event.XTrim)},
-	effect.StreamState & 15:  {5, 0, applyStreamState, fixedEvent(event.XSetID)},
+	effect.StreamAdd & 15:    {2, 2, applyStreamAdd},
+	effect.StreamDelete & 15: {anyInts, 0, applyStreamDelete},
+	effect.StreamTrim & 15:   {2, 0, applyStreamTrim},
+	effect.StreamState & 15:  {5, 0, applyStreamState},
 
-	effect.StreamGroup & 15:        {3, 1, applyStreamGroup, fixedEvent(event.None)}, // the command sets the event name
-	effect.StreamGroupDrop & 15:    {0, 1, applyStreamGroupDrop, fixedEvent(event.XGroupDestroy)},
-	effect.StreamConsumer & 15:     {2, 2, applyStreamConsumer, fixedEvent(event.None)},
-	effect.StreamConsumerDrop & 15: {0, 2, applyStreamConsumerDrop, fixedEvent(event.XGroupDelConsumer)},
-	effect.StreamDeliver & 15:      {anyInts, 2, applyStreamDeliver, fixedEvent(event.None)},
-	effect.StreamAcknowledge & 15:  {anyInts, 1, applyStreamAcknowledge, fixedEvent(event.None)},
-	effect.StreamGive & 15:         {anyInts, 2, applyStreamGive, fixedEvent(event.None)},
-	effect.StreamRelease & 15:      {anyInts, 1, applyStreamRelease, fixedEvent(event.None)},
+	effect.StreamGroup & 15:        {3, 1, applyStreamGroup},
+	effect.StreamGroupDrop & 15:    {0, 1, applyStreamGroupDrop},
+	effect.StreamConsumer & 15:     {2, 2, applyStreamConsumer},
+	effect.StreamConsumerDrop & 15: {0, 2, applyStreamConsumerDrop},
+	effect.StreamDeliver & 15:      {anyInts, 2, applyStreamDeliver},
+	effect.StreamAcknowledge & 15:  {anyInts, 1, applyStreamAcknowledge},
+	effect.StreamGive & 15:         {anyInts, 2, applyStreamGive},
+	effect.StreamRelease & 15:      {anyInts, 1, applyStreamRelease},
 
-	effect.StreamWindow & 15:   {2, 0, applyStreamWindow, fixedEvent(event.None)},
-	effect.StreamRemember & 15: {3, 2, applyStreamRemember, fixedEvent(event.None)},
+	effect.StreamWindow & 15:   {2, 0, applyStreamWindow},
+	effect.StreamRemember & 15: {3, 2, applyStreamRemember},
 }
 
 // peekStream returns the stream at k for applying an effect, or ErrMalformed if k holds no stream.

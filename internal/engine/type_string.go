@@ -5,7 +5,6 @@ import (
 
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 )
 
 // form records how Redis would encode a string, for OBJECT ENCODING.
@@ -329,8 +328,8 @@ func (stringKind) order() Order            { return Pieces }
 func (stringKind) operations() []operation { return stringOperations[:] }
 
 var stringOperations = [...]operation{
-	effect.StringPut & 15:   {2, 1, applyStringPut, fixedEvent(event.Set)},
-	effect.StringWrite & 15: {1, 1, applyStringWrite, fixedEvent(event.SetRange)},
+	effect.StringPut & 15:   {2, 1, applyStringPut},
+	effect.StringWrite & 15: {1, 1, applyStringWrite},
 }
 
 func applyStringPut(tx *Tx, k Key, ef *effect.Effect) error {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
@@ -245,9 +244,9 @@ func (tx *Tx) undoZSetRange(e *Entry, first, last int) {
 }
 
 var zsetOperations = [...]operation{
-	effect.ZSetPut & 15:         {anyInts, 1, applyZSetPut, fixedEvent(event.ZAdd)},
-	effect.ZSetRemove & 15:      {0, 1, applyZSetRemove, fixedEvent(event.ZRem)},
-	effect.ZSetRemoveRange & 15: {2, 0, applyZSetRemoveRange, fixedEvent(event.ZRemRangeByRank)},
+	effect.ZSetPut & 15:         {anyInts, 1, applyZSetPut},
+	effect.ZSetRemove & 15:      {0, 1, applyZSetRemove},
+	effect.ZSetRemoveRange & 15: {2, 0, applyZSetRemoveRange},
 }
 
 func applyZSetPut(tx *Tx, k Key, ef *effect.Effect) error {
