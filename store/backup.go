@@ -82,10 +82,10 @@ func (s *Store) SyncBackup(ctx context.Context) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return durable.ErrNoBackup
 	}
-	return s.persistence.manager.SyncBackup(ctx)
+	return s.manager().SyncBackup(ctx)
 }
 
 // maxBackupDatabases limits the databases that OpenBackup allocates only because a backup says so.
@@ -132,7 +132,7 @@ func OpenBackup(ctx context.Context, b persist.Bucket, p Point, o Options) (*Sto
 			plan.LogCorruption(e.Log())
 			e.Log().Emit("recovery", slog.LevelInfo, "past state loaded",
 				"position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
-			s = newStore(e, nil, o.Backlog)
+			s = newStore(e, o.Backlog)
 			s.origin = &from
 			return nil
 		})

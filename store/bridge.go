@@ -26,7 +26,7 @@ func newRemote(t *command.Target) *Store {
 		Clock:     nearCache.Clock(),
 		Log:       nearCache.Log(),
 	})
-	s := newStore(e, nil, replicate.Backlog{})
+	s := newStore(e, replicate.Backlog{})
 	e.Disable(ErrRemote)
 	s.keyspace = keyspaceOf(t)
 	s.enableReclaim()

@@ -2,10 +2,8 @@ package store
 
 import (
 	"context"
-	"errors"
-	"io"
-	"sync"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/persist/durable"
@@ -31,30 +29,8 @@ var (
 	ErrNoBackend = durable.ErrNoBackend
 )
 
-// persistence holds the persistence manager of a store.
-type persistence struct {
-	manager *durable.Manager
-	close   func() error // closes the manager and the directory lock; idempotent
-}
-
-// newPersistence returns a persistence whose close function closes k and then the directory lock, which may be nil.
-func newPersistence(k *durable.Manager, lock io.Closer) *persistence {
-	return &persistence{k, sync.OnceValue(func() error {
-		err := k.Close()
-		if lock != nil {
-			err = errors.Join(err, lock.Close())
-		}
-		return err
-	})}
-}
-
-// managerOrNil returns the manager, or nil if k is nil because the store is not persistent.
-func (k *persistence) managerOrNil() *durable.Manager {
-	if k == nil {
-		return nil
-	}
-	return k.manager
-}
+// manager returns the persistence manager, or nil if the store is in memory only.
+func (s *Store) manager() *durable.Manager { return bridge.Persistence(s) }
 
 // Save takes a snapshot and returns when it is on disk. Writes continue meanwhile. It returns ErrSaving if another
 // snapshot is in progress. O(keys).
@@ -67,10 +43,10 @@ func (s *Store) Save(ctx context.Context) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return ErrNoBackend
 	}
-	return s.persistence.manager.Save(ctx)
+	return s.manager().Save(ctx)
 }
 
 // SaveInBackground starts a snapshot and returns immediately. [Store.PersistenceStatus] reports its progress and
@@ -78,10 +54,10 @@ func (s *Store) Save(ctx context.Context) error {
 //
 // Redis: BGSAVE
 func (s *Store) SaveInBackground() error {
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return ErrNoBackend
 	}
-	return s.persistence.manager.SaveInBackground()
+	return s.manager().SaveInBackground()
 }
 
 // RewriteLog starts compacting the append log: it takes a snapshot in the background, and then deletes the log
@@ -89,10 +65,10 @@ func (s *Store) SaveInBackground() error {
 //
 // Redis: BGREWRITEAOF
 func (s *Store) RewriteLog() error {
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return ErrNoBackend
 	}
-	return s.persistence.manager.Rewrite()
+	return s.manager().Rewrite()
 }
 
 // WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. Inside
@@ -113,10 +89,10 @@ func (s *Store) WaitDurable(ctx context.Context, position int64) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return ErrNoBackend
 	}
-	return s.persistence.manager.WaitDurable(ctx, position)
+	return s.manager().WaitDurable(ctx, position)
 }
 
 // Sync waits until all earlier writes are synced to disk. Its errors are those of WaitDurable.

@@ -39,7 +39,7 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 	if to.opts.Keep, err = o.filter(s.eng.Log()); err != nil {
 		return report, err
 	}
-	_, err = durable.Export(ctx, s.eng, s.persistence.managerOrNil(), s.origin, to)
+	_, err = durable.Export(ctx, s.eng, s.manager(), s.origin, to)
 	out := to.pointer.Load()
 	if out == nil {
 		return report, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/replicate"
 )
@@ -26,14 +27,14 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 	if err := s.eng.AwaitSynced(ctx); err != nil {
 		return err
 	}
-	return s.feed.Replicate(ctx, f, o)
+	return bridge.Feed(s).Replicate(ctx, f, o)
 }
 
 // Follower returns the receiving end of replication for a store created with Options.Follower. It accepts one
 // stream at a time: a new stream supersedes the current one. Each transaction of the primary is applied atomically.
 // A persistent store logs the transactions at the primary's positions, and Append returns when they are as durable
 // as Durability.Sync requires.
-func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
+func (s *Store) Follower() replicate.Follower { return bridge.Replication(s).Sink.Follower() }
 
 // Promote turns a follower into a primary that accepts writes. The store keeps its data and its position (the
 // number of its last transaction). It takes a new history ID, the equivalent of Redis's replication ID, and
@@ -54,7 +55,7 @@ func (s *Store) Promote(ctx context.Context) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
-	return s.sink.Promote(ctx)
+	return bridge.Replication(s).Sink.Promote(ctx)
 }
 
 // ReplicationStatus describes the state of replication through [Store.Replicate].
@@ -74,6 +75,6 @@ type ReplicationStatus struct {
 //
 // Redis: INFO replication
 func (s *Store) ReplicationStatus() ReplicationStatus {
-	status := s.feed.Status()
+	status := bridge.Feed(s).Status()
 	return ReplicationStatus{s.eng.Replica(), status.History, status.Followers, status.Backlog, status.First}
 }

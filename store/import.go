@@ -84,10 +84,10 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	from := &drainEvents{Reader: in, progress: o.Progress}
 	var counts engine.MergeCounts
 	if o.Replace {
-		err = durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), from)
+		err = durable.Restore(ctx, s.eng, s.manager(), from)
 		counts = countReplaced(in.Report().Keys, err)
 	} else {
-		counts, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.mergeOptions(o.KeepExisting))
+		counts, err = durable.Merge(ctx, s.eng, s.manager(), from, o.mergeOptions(o.KeepExisting))
 	}
 	report = ImportReport{Report: in.Report(), Added: counts.Added, Kept: counts.Skipped}
 	o.Progress(report.Report)

@@ -99,10 +99,10 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	var counts engine.MergeCounts
 	switch {
 	case err == nil && o.Replace:
-		err = durable.Replace(ctx, s.eng, s.persistence.managerOrNil(), i.temp)
+		err = durable.Replace(ctx, s.eng, s.manager(), i.temp)
 		counts = countReplaced(i.report.Keys, err)
 	case err == nil:
-		counts, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.mergeOptions(o.KeepExisting))
+		counts, err = durable.MergeTemp(ctx, s.eng, s.manager(), i.temp, o.mergeOptions(o.KeepExisting))
 	case i.temp != nil:
 		i.temp.Close()
 	}

@@ -64,8 +64,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, withRemedy(err, o.Durability.LockTimeout))
 	}
-	s.persistence.manager.Dir = dir
-	s.persistence.manager.NoMappedTail = o.Durability.NoMappedTail
+	s.manager().Dir = dir
+	s.manager().NoMappedTail = o.Durability.NoMappedTail
 	if err := s.takeOverRedisFiles(ctx, dir, &o); err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, errors.Join(err, s.Close()))
 	}
@@ -155,7 +155,9 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 		e.ExpectFirstSync()
 	}
 	e.Log().Flush()
-	return newStore(e, newPersistence(k, lock), o.Backlog), nil
+	s := newStore(e, o.Backlog)
+	bridge.SetPersistence(s, k, lock)
+	return s, nil
 }
 
 // checkWhole returns an error if a database of e is half copied. A server and a follower only log that, because they must

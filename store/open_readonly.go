@@ -93,7 +93,7 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	}
 
 	e.Freeze()
-	s = newStore(e, nil, o.Backlog)
+	s = newStore(e, o.Backlog)
 	s.origin = &origin
 	s.recovered = (*Recovered)(&recovered)
 	return s, false, nil

@@ -85,7 +85,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	}
 	e.Log().Emit("recovery", level, message, "position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
 	e.Log().FlushDefault()
-	s := newStore(e, nil, o.Backlog)
+	s := newStore(e, o.Backlog)
 	s.origin = &from
 	return s, nil
 }

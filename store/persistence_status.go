@@ -20,10 +20,10 @@ func (s *Store) Recovered() Recovered {
 	if s.recovered != nil {
 		return *s.recovered
 	}
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return Recovered{}
 	}
-	return Recovered(s.persistence.manager.Found())
+	return Recovered(s.manager().Found())
 }
 
 // PersistenceStatus describes the state of a store's snapshots and append log.
@@ -68,8 +68,8 @@ type PersistenceStatus struct {
 //
 // Redis: INFO persistence, LASTSAVE
 func (s *Store) PersistenceStatus() PersistenceStatus {
-	if s.persistence == nil {
+	if s.manager() == nil {
 		return PersistenceStatus{}
 	}
-	return PersistenceStatus(s.persistence.manager.Status())
+	return PersistenceStatus(s.manager().Status())
 }

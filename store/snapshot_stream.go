@@ -27,7 +27,7 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err er
 	if err := runner.CheckRead(ctx, s.eng); err != nil {
 		return 0, err
 	}
-	meta, err := durable.Backup(ctx, s.eng, s.persistence.managerOrNil(), s.origin, writerBackend{w})
+	meta, err := durable.Backup(ctx, s.eng, s.manager(), s.origin, writerBackend{w})
 	return meta.Position, err
 }
 
@@ -50,7 +50,7 @@ func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), in), in.Close())
+	return errors.Join(durable.Restore(ctx, s.eng, s.manager(), in), in.Close())
 }
 
 // A writerBackend is a snapshot backend that writes one snapshot to an io.Writer.

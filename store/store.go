@@ -10,8 +10,6 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/repl"
-	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/replicate"
 )
 
@@ -143,32 +141,15 @@ type Timer interface {
 type Store struct {
 	keyspace
 	storeRef
-	eng         *engine.Engine
-	persistence *persistence    // nil if the store is in memory only
-	origin      *durable.Origin // set only for a store returned by OpenPast or OpenReadOnly
-	recovered   *Recovered      // set only for a store returned by OpenReadOnly
-	feed        *changefeed.Feed
-	sink        *changefeed.Sink
-
-	repl *repl.Node
+	eng       *engine.Engine
+	origin    *durable.Origin // set only for a store returned by OpenPast or OpenReadOnly
+	recovered *Recovered      // set only for a store returned by OpenReadOnly
 }
 
-// newStore returns a Store for the engine e. k is nil for a store without persistence. b configures the replication
-// backlog.
-func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
+// newStore returns a Store without persistence for the engine e. b configures the replication backlog.
+func newStore(e *engine.Engine, b replicate.Backlog) *Store {
 	target := &command.Target{Engine: e, Handles: new(handles.Registry)}
-	s := &Store{keyspace: keyspaceOf(target), eng: e, persistence: k}
-	history := replicate.NewHistory()
-	known := false
-	if k != nil && replicate.IsHistory(k.manager.History()) {
-		history = k.manager.History()
-		known = true
-	}
-	s.feed = changefeed.New(e, history, b)
-	s.sink = changefeed.NewSink(e, k.managerOrNil(), s.feed, known)
-	s.repl = repl.Of(e, k.managerOrNil())
-	s.repl.Sink = s.sink
-	s.storeRef = bridge.NewStoreRef(e, k.managerOrNil(), s.repl)
+	s := &Store{keyspace: keyspaceOf(target), storeRef: bridge.NewStoreRef(e, b), eng: e}
 	s.enableReclaim()
 	return s
 }
@@ -187,13 +168,13 @@ func New(o Options) *Store {
 	if o.Follower {
 		e.ExpectFirstSync()
 	}
-	return newStore(e, nil, o.Backlog)
+	return newStore(e, o.Backlog)
 }
 
 // newInvalid returns a store whose calls fail with err, the reason why o is invalid.
 func newInvalid(o Options, err error) *Store {
 	e := newEngine(Options{Databases: max(o.Databases, 0), Clock: o.Clock, Logger: o.Logger})
-	s := newStore(e, nil, replicate.Backlog{})
+	s := newStore(e, replicate.Backlog{})
 	e.Disable(err)
 	return s
 }
@@ -214,13 +195,7 @@ func (s *Store) Close() error {
 	if s.target().Remote != nil {
 		s.target().Remote.Close()
 	}
-	s.eng.Close()
-	s.repl.Close()
-	s.feed.Close()
-	if s.persistence == nil {
-		return nil
-	}
-	return s.persistence.close()
+	return bridge.Close(s)
 }
 
 // Select returns a view of the same store in which database db is selected. It panics if db is out of range.

@@ -9,10 +9,10 @@ func (s *Store) String() string {
 	switch {
 	case s.target().Remote != nil:
 		text += " at " + s.target().Remote.String()
-	case s.persistence == nil:
+	case s.manager() == nil:
 		text += " in memory"
-	case s.persistence.manager.Dir != "":
-		text += " in " + s.persistence.manager.Dir
+	case s.manager().Dir != "":
+		text += " in " + s.manager().Dir
 	default:
 		text += " in a custom backend"
 	}

@@ -6,10 +6,6 @@ package bridge
 
 import (
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/handles"
-	"github.com/residedb/reside/internal/persist/durable"
-	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/sharding"
 )
 
@@ -37,35 +33,3 @@ func Node(db DB) sharding.Node {
 	}
 	return nil
 }
-
-// A Store is a *store.Store.
-type Store interface {
-	DB
-	parts() *StoreRef
-}
-
-// A StoreRef makes a DB that embeds it a Store.
-type StoreRef struct {
-	engine      *engine.Engine
-	manager     *durable.Manager
-	replication *repl.Node
-}
-
-// NewStoreRef returns a StoreRef for the parts of a store. manager is nil if the store is in memory only.
-func NewStoreRef(e *engine.Engine, manager *durable.Manager, replication *repl.Node) StoreRef {
-	return StoreRef{e, manager, replication}
-}
-
-func (r *StoreRef) parts() *StoreRef { return r } //nolint:unused // it makes store.Store implement Store
-
-// Handles returns the state that the store's handles share.
-func Handles(s Store) *handles.Registry { return Target(s).Handles }
-
-// Engine returns the store's engine.
-func Engine(s Store) *engine.Engine { return s.parts().engine }
-
-// Persistence returns the store's persistence manager, or nil if the store is in memory only.
-func Persistence(s Store) *durable.Manager { return s.parts().manager }
-
-// Replication returns the store's state in Redis's replication protocol.
-func Replication(s Store) *repl.Node { return s.parts().replication }

@@ -110,11 +110,14 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 	if o.Handles == nil {
 		o.Handles = new(handles.Registry)
 	}
+	if o.Replication == nil {
+		o.Replication = repl.Of(eng, k)
+	}
 	shared := engineStateOf(eng, o.Handles)
 	srv := &Server{
 		eng:       eng,
 		persist:   k,
-		repl:      repl.Of(eng, k),
+		repl:      o.Replication,
 		table:     commandTable(),
 		opt:       o,
 		started:   eng.Now(),

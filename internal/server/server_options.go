@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/handles"
+	"github.com/residedb/reside/internal/repl"
 )
 
 // Options configures a Server. The fields are documented at the Options type of package store/resp.
@@ -15,6 +16,8 @@ type Options struct {
 	// Handles is the registry of the store that owns the engine. All servers and scripts of an engine must use the same
 	// one. The default is a new one, for an engine without a store.
 	Handles *handles.Registry
+	// Replication is the replication state of that store. The default is that of an engine without a store.
+	Replication *repl.Node
 
 	Password       string
 	MaxClients     int

@@ -54,6 +54,7 @@ var ErrServerClosed = server.ErrClosed
 // and starts no goroutine. Invalid options are reported by Err, Serve, ListenAndServe and Dial.
 func NewServer(s *store.Store, o Options) *Server {
 	converted := o.internal()
+	converted.Replication = bridge.Replication(s)
 	if bridge.Target(s).Remote == nil { // otherwise the registry belongs to the near cache's engine
 		converted.Handles = bridge.Handles(s)
 	}

@@ -93,6 +93,7 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 
 func newServer(s *store.Store, o server.Options) *server.Server {
 	o.Handles = bridge.Handles(s)
+	o.Replication = bridge.Replication(s)
 	return server.New(bridge.Engine(s), bridge.Persistence(s), o)
 }
 
