@@ -17,6 +17,7 @@ import (
 type Node struct {
 	opts         Options
 	front        *engine.Engine // see node.Config
+	frontStore   *store.Store   // owns front
 	core         *node.Node
 	dir          *disk.Dir // nil without Options.Dir
 	server       *server.Server

@@ -59,7 +59,7 @@ func (n *Node) prepare(ctx context.Context) error {
 		return err
 	}
 
-	front := store.New(store.Options{
+	n.frontStore = store.New(store.Options{
 		Databases: 1,
 		MaxMemory: o.MaxMemory,
 		Eviction:  o.Eviction,
@@ -67,9 +67,9 @@ func (n *Node) prepare(ctx context.Context) error {
 		Clock:     o.Clock,
 		Logger:    o.Logger,
 	})
-	n.front = bridge.Engine(front)
+	n.front = bridge.Engine(n.frontStore)
 	n.network.node = n
-	n.onClose(func() { _ = front.Close() })
+	n.onClose(func() { _ = n.frontStore.Close() })
 	if err := n.front.CheckBegin(ctx); err != nil {
 		return fmt.Errorf("cluster: %w", err) // store.New has rejected an option
 	}
@@ -143,7 +143,7 @@ func (n *Node) connect(ctx context.Context) error {
 		},
 		Dial: n.network.dialCommands,
 	})
-	srv := resp.NewServer(nil, serverOptions)
+	srv := resp.NewServer(n.frontStore, serverOptions)
 	n.onClose(func() { _ = n.server.Close() })
 	if err := srv.Err(); err != nil {
 		return err

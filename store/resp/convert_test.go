@@ -25,7 +25,7 @@ func TestEveryOptionReachesServer(t *testing.T) {
 		PrimaryTLS: new(tls.Config), ConfigFile: "f", Cluster: new(Cluster),
 	})
 	exported := all.NumField() - 1 // the last field is optionsRef
-	require.Equal(t, exported, reflect.TypeFor[server.Options]().NumField()-1) // Handles comes from the store
+	require.Equal(t, exported, reflect.TypeFor[server.Options]().NumField()-2) // Handles and Replication come from the store
 	for i := range exported {
 		name := all.Type().Field(i).Name
 		var o Options

@@ -9,8 +9,8 @@ import (
 
 // A Custom makes resp.NewServer wrap another kind of server than the embedded one of a store.
 type Custom struct {
-	// New creates the server from the converted options. resp.NewServer ignores its store, and accepts all users that
-	// Redis accepts.
+	// New creates the server from the converted options, for the engine of the store that resp.NewServer is given. The
+	// options may have all users that Redis accepts.
 	New func(server.Options) *server.Server
 	// Dial connects the server to other servers. The default is that of package net.
 	Dial replica.Dial
