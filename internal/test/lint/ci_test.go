@@ -36,7 +36,8 @@ func commandOutput(t *testing.T, name string, args ...string) string {
 func TestRepeatedCompilations(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command")
 	limits := map[string]int{
-		"internal/engine": 5, // commands use a data type that the internal tests define
+		"internal/engine":      1, // its tests use package runner
+		"internal/persist/vfs": 1, // its tests compare it with package vfstest
 	}
 	out := commandOutput(t, "go", "list", "-test", "-deps", "-f", "{{if .ForTest}}{{.ForTest}} {{.ImportPath}}{{end}}", "./...")
 	require.NotEmpty(t, out)
@@ -86,7 +87,7 @@ func TestWorkflowRunsEveryPart(t *testing.T) {
 func TestLandingRunsTheReadmeCommand(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^go test [^#\n]*`).FindString(readFile(t, "README.md"))
 	require.NotEmpty(t, command)
-	require.Contains(t, readFile(t, ".ci/run"), " "+strings.TrimSpace(command)+" # the README's command")
+	require.Contains(t, readFile(t, ".ci/run"), "\t"+strings.TrimSpace(command)+" # the README's command")
 }
 
 func TestShardsRunEachTestOnce(t *testing.T) {
