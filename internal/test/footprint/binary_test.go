@@ -32,12 +32,12 @@ func TestLinkedCode(t *testing.T) {
 	_, baseline := link(t, "emptymain")
 	for _, program := range []struct {
 		name   string
-		limit  int64 // on linux/amd64
+		limit  int64 // on linux/amd64; debug information adds about a third
 		absent []string
 	}{
-		{"cachemain", 1, unusedInMemory},
-		{"memorymain", 1, unusedInMemory},
-		{"directorymain", 1, unused},
+		{"cachemain", 4_300_000, unusedInMemory},
+		{"memorymain", 4_750_000, unusedInMemory},
+		{"directorymain", 7_550_000, unused},
 	} {
 		t.Run(program.name, func(t *testing.T) {
 			path, size := link(t, program.name)

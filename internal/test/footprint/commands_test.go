@@ -1,7 +1,6 @@
 package footprint
 
 import (
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,8 +13,7 @@ var errorCode = regexp.MustCompile(`\.init$|^/arg\.(Err\w+$|.*Error\b)|^\.bareEr
 
 // TestUnusedCommandsAreNotLinked checks that the initializers of the command packages refer to no other code.
 func TestUnusedCommandsAreNotLinked(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "idle")
-	runGo(t, "build", "-o", program, "./testdata/idle")
+	program, _ := link(t, "idle")
 
 	var linked []string
 	for _, line := range functions(t, program) {
