@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/store"
@@ -41,7 +42,10 @@ type call struct {
 // on returns a database whose handles run directly on e, in the transaction tx if that is not nil.
 func on(e *engine.Engine, tx *runner.Session) store.DB {
 	db := handleTemplate.Select(0)
-	bridge.Target(db).Engine, bridge.Target(db).Tx = e, tx
+	target := bridge.Target(db)
+	target.Engine = e
+	target.Tx = tx
+	target.Handles = new(handles.Registry) // its script runtime is bound to the first engine that uses it
 	return db
 }
 
