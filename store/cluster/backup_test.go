@@ -21,7 +21,8 @@ func TestBackupAndRestore(t *testing.T) {
 	ctx := t.Context()
 	from := testcluster.Start(t, 3, func(o *cluster.Options) { o.Shards, o.Copies = 4, 2 })
 	s := from.Nodes[0].Store()
-	writeKeys(t, s, 1000)
+	keys := testenv.Short(1000, 200)
+	writeKeys(t, s, keys)
 	require.NoError(t, types.NewString[string](s, "long").SetFor(ctx, strings.Repeat("x", 3<<20), time.Hour))
 	forEachKey(t, 1000, func(i int) error {
 		_, err := types.NewHash[int, string](s, "hash").Set(ctx, i, strings.Repeat("x", i))
@@ -48,7 +49,7 @@ func TestBackupAndRestore(t *testing.T) {
 
 	require.Equal(t, ":7", sendInline(t, to, nil, "FCALL f 1 foo"))
 	for _, s := range []*store.Store{single, to.Store()} {
-		requireKeys(t, s, 1000)
+		requireKeys(t, s, keys)
 		ttl, _, err := s.TTL(ctx, "long")
 		require.NoError(t, err)
 		require.Greater(t, ttl, 30*time.Minute)

@@ -65,14 +65,15 @@ func steady(o *cluster.Options) { o.Timeout = 2 * time.Second }
 func TestFailoverAndReplacement(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, func(o *cluster.Options) { o.ReplaceAfter = time.Second })
-	writeKeys(t, c.Nodes[0].Store(), 1000)
+	keys := testenv.Short(1000, 200)
+	writeKeys(t, c.Nodes[0].Store(), keys)
 	for i := range 3 {
 		c.Kill(i)
-		requireKeys(t, c.Running()[0].Store(), 1000)
+		requireKeys(t, c.Running()[0].Store(), keys)
 		c.Add()
 		c.AwaitReady()
 	}
-	requireKeys(t, c.Running()[0].Local(), 1000)
+	requireKeys(t, c.Running()[0].Local(), keys)
 }
 
 func TestEndlessScriptIsStoppedAndNotRetried(t *testing.T) {
@@ -160,10 +161,11 @@ func TestDataIsDivided(t *testing.T) {
 func TestRestartOfAllNodesAtNewAddresses(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, func(o *cluster.Options) { steady(o); o.Dir, o.Shards = t.TempDir(), 2 })
-	writeKeys(t, c.Nodes[0].Store(), 1000)
+	keys := testenv.Short(1000, 200)
+	writeKeys(t, c.Nodes[0].Store(), keys)
 	c.Close()
 	c.Open(0, 2)
-	requireKeys(t, c.Nodes[2].Store(), 1000)
+	requireKeys(t, c.Nodes[2].Store(), keys)
 }
 
 func TestLeave(t *testing.T) {
@@ -220,7 +222,7 @@ func TestEvictionSkipsProtectedKeys(t *testing.T) {
 	s := c.Nodes[0].Store()
 	kept := types.NewString[int](s, "kept:1")
 	require.NoError(t, kept.Set(t.Context(), 1))
-	writeKeys(t, s, 4000)
+	writeKeys(t, s, testenv.Short(4000, 1500))
 	_, ok, err := kept.Get(t.Context())
 	require.NoError(t, err)
 	require.True(t, ok, "a protected key must not be evicted")

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
@@ -66,8 +67,14 @@ func (c *memoryCluster) dial(_ context.Context, _, addr string) (net.Conn, error
 	}
 }
 
-// open opens the given nodes, with a pause after the start of each.
+// open calls start, and waits for longer than the probation of a new node.
 func (c *memoryCluster) open(pause time.Duration, indexes ...int) {
+	c.start(pause, indexes...)
+	time.Sleep(40 * time.Second)
+}
+
+// start opens the given nodes, with a pause after the start of each.
+func (c *memoryCluster) start(pause time.Duration, indexes ...int) {
 	var opens sync.WaitGroup
 	var errs [3]error
 	for _, i := range indexes {
@@ -84,7 +91,6 @@ func (c *memoryCluster) open(pause time.Duration, indexes ...int) {
 	}
 	opens.Wait()
 	require.NoError(c.t, errors.Join(errs[:]...))
-	time.Sleep(40 * time.Second) // longer than the probation of a new node
 }
 
 func (c *memoryCluster) close(indexes ...int) {
@@ -95,7 +101,8 @@ func (c *memoryCluster) close(indexes ...int) {
 }
 
 func TestDefaultLogOfHealthyClusterIsEmpty(t *testing.T) {
-	for _, dirs := range [][3]string{{}, {t.TempDir(), t.TempDir(), t.TempDir()}} {
+	onDisk := [3]string{t.TempDir(), t.TempDir(), t.TempDir()}
+	for _, dirs := range testenv.Race([][3]string{onDisk}, [][3]string{{}, onDisk}) {
 		log := oracle.DefaultLog(t)
 		synctest.Test(t, func(t *testing.T) {
 			c := &memoryCluster{t: t, dirs: dirs}
@@ -129,10 +136,10 @@ func TestDefaultLogHasMissingPeers(t *testing.T) {
 func TestInRejectsOtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &memoryCluster{t: t}
-		c.open(0, 0, 1, 2)
+		c.start(0, 0, 1, 2)
 		defer c.close(0, 1, 2)
 		other := &memoryCluster{t: t}
-		other.open(0, 0, 1, 2)
+		other.start(0, 0, 1, 2)
 		defer other.close(0, 1, 2)
 
 		for _, s := range []*store.Store{c.nodes[0].Store(), c.nodes[0].Local()} {

@@ -92,6 +92,7 @@ func TestReplacedFilesStopNode(t *testing.T) {
 
 // testReplacedFiles changes the directory of a running node, and checks that the node's next action reveals it.
 func testReplacedFiles(t *testing.T, change func(dir string) error, next string) {
+	t.Parallel()
 	var log strings.Builder
 	dir := filepath.Join(t.TempDir(), "node")
 	node := testcluster.Start(t, 1, func(o *cluster.Options) {

@@ -27,7 +27,19 @@ import (
 )
 
 // A trio is a cluster of three nodes, of which leader leads the keys with the hash tag {k}.
-type trio struct{ leader, a, b *cluster.Node }
+type trio struct {
+	leader, a, b *cluster.Node
+	shards       int
+}
+
+// rounds returns the length of a random test: short for one shard in the short form, and full otherwise. The cluster
+// with several shards gets the same calls.
+func (c trio) rounds(full, short int) int {
+	if c.shards == 1 {
+		return testenv.Short(full, short)
+	}
+	return full
+}
 
 // onTrios runs f on a cluster with one shard and on a cluster with several.
 func onTrios(t *testing.T, f func(*testing.T, trio)) {
@@ -45,7 +57,7 @@ func onTrios(t *testing.T, f func(*testing.T, trio)) {
 				return len(leaders) == shards+1
 			})
 			i := c.Leader(sharding.OfKey([]byte("k"), shards))
-			f(t, trio{c.Nodes[i], c.Nodes[(i+1)%3], c.Nodes[(i+2)%3]})
+			f(t, trio{c.Nodes[i], c.Nodes[(i+1)%3], c.Nodes[(i+2)%3], shards})
 		})
 	}
 }
@@ -61,6 +73,9 @@ func succeeded[T any](v T, err error) T {
 func TestSameAsLocal(t *testing.T) {
 	testenv.Slow(t)
 	onTrios(t, func(t *testing.T, c trio) {
+		if c.shards == 1 {
+			testenv.Sequential(t) // the cluster with several shards runs the same goroutines
+		}
 		here := store.New(store.Options{})
 		t.Cleanup(func() { _ = here.Close() })
 		storetest.CompareScenarios(t, here, c.a.Store())
@@ -68,9 +83,9 @@ func TestSameAsLocal(t *testing.T) {
 		t.Run("calls", func(t *testing.T) {
 			testenv.Sequential(t)
 			storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)
-			storetest.CompareModules(t, here, c.leader.Store(), 1000)
+			storetest.CompareModules(t, here, c.leader.Store(), c.rounds(1000, 200))
 		})
-		storetest.CompareTransactions(t, here, c.b.Store(), 60, true)
+		storetest.CompareTransactions(t, here, c.b.Store(), c.rounds(60, 20), true)
 	})
 }
 
@@ -78,8 +93,10 @@ func TestLoopsThatWrite(t *testing.T) {
 	testenv.Slow(t)
 	testenv.Sequential(t)
 	onTrios(t, func(t *testing.T, c trio) {
-		t.Run("Store", func(t *testing.T) { storetest.CheckLoops(t, c.a.Store(), c.a.Store(), 3) })
-		t.Run("Local", func(t *testing.T) { storetest.CheckLoops(t, c.b.Local(), c.b.Store(), 6) })
+		t.Run("Store", func(t *testing.T) { storetest.CheckLoops(t, c.a.Store(), c.a.Store(), c.rounds(3, 2)) })
+		t.Run("Local", func(t *testing.T) {
+			storetest.CheckLoops(t, c.b.Local(), c.b.Store(), c.rounds(testenv.Short(6, 4), 2))
+		})
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
@@ -29,7 +30,8 @@ func TestInitialBackup(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	from := testcluster.Start(t, 1, func(o *cluster.Options) { o.Shards = 2 }).Nodes[0]
-	writeKeys(t, from.Store(), 1000)
+	keys := testenv.Short(1000, 200)
+	writeKeys(t, from.Store(), keys)
 	long := strings.Repeat("x", 3<<20) // spans several chunks
 	require.NoError(t, types.NewString[string](from.Store(), "long").SetFor(ctx, long, time.Hour))
 	sendInline(t, from, nil, `FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function() return 7 end)"`)
@@ -52,10 +54,10 @@ func TestInitialBackup(t *testing.T) {
 	}
 	c.Open(0, 1, 2)
 	s := c.Nodes[1].Store()
-	requireKeys(t, s, 1000)
+	requireKeys(t, s, keys)
 	count, err := s.Len(ctx)
 	require.NoError(t, err)
-	require.EqualValues(t, 1002, count)
+	require.EqualValues(t, keys+2, count)
 	got, _, err := types.NewString[string](s, "long").Get(ctx)
 	require.NoError(t, err)
 	require.Len(t, got, len(long))
