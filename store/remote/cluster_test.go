@@ -144,7 +144,7 @@ func TestOnACluster(t *testing.T) {
 
 func copyWhileWritten(t *testing.T, dst, src *store.Store) {
 	ctx, stream := t.Context(), types.NewStream[int](src, "stream")
-	for i := range 3000 {
+	for i := range testenv.Race(1000, 3000) {
 		must(types.NewString[int](src, fmt.Sprint("k", i)).SetWith(ctx, i, types.SetOptions{Expiry: types.After(5 * time.Hour)}))
 	}
 	must(stream.Add(ctx, 1))

@@ -220,6 +220,7 @@ func TestCopyNeverPublishesEvictedKey(t *testing.T) {
 		"when complete, all volatile":  {before: "EVALSHA", volatile: largeLength},
 	} {
 		t.Run(name, func(t *testing.T) {
+			raceOnlyIn(t, "between pieces", "when complete")
 			src := local(t)
 			from := oracle.NodeAt(t, serveStore(t, src))
 			fill(from, "HSET", "k", largeLength, 1)

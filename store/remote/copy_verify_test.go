@@ -332,6 +332,7 @@ func TestCopyEndsWhileSourceExpires(t *testing.T) {
 		"deletion":    "DEL k499",
 	} {
 		t.Run(name, func(t *testing.T) {
+			raceOnlyIn(t, "new value")
 			const volatile = 500
 			var clock steppedClock
 			clock.unixMilli.Store(1000)

@@ -75,7 +75,7 @@ func TestLoopsBesideConcurrentWriters(t *testing.T) {
 		members := func(yield func(int, error) bool) {
 			set.All(ctx)(func(m types.Scored[int], err error) bool { return yield(m.Member, err) })
 		}
-		for range 20 {
+		for range testenv.Race(5, 20) {
 			for _, all := range []iter.Seq2[int, error]{list.All(ctx), list.Backward(ctx), members} {
 				var yielded []int
 				for v, err := range all {

@@ -2,8 +2,15 @@ package remote_test
 
 import (
 	"context"
+	"flag"
 	"iter"
+	"log"
 	"net"
+	"path"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +22,24 @@ import (
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
 )
+
+// TestMain raises the default of -parallel, because many tests only wait for servers and timeouts.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", strconv.Itoa(max(6, runtime.GOMAXPROCS(0)))); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+}
+
+// raceOnlyIn skips the other cases of a slow test in the short form under the race detector. The named cases must run
+// the same goroutines as the others.
+func raceOnlyIn(t *testing.T, names ...string) {
+	t.Helper()
+	isThis := func(name string) bool { return path.Base(t.Name()) == strings.ReplaceAll(name, " ", "_") }
+	if testenv.Race(true, false) && !slices.ContainsFunc(names, isThis) {
+		testenv.SkipShort(t, "runs the same goroutines as another case")
+	}
+}
 
 func local(t testing.TB) *store.Store {
 	s := store.New(store.Options{})

@@ -58,6 +58,7 @@ func TestManagedServices(t *testing.T) {
 		}, "-time -memory"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			raceOnlyIn(t, "ElastiCache", "MemoryDB", "RedisCloud")
 			for _, addr := range c.servers {
 				node := oracle.NodeAt(t, addr)
 				node.Must("FLUSHALL")

@@ -56,7 +56,9 @@ func TestServerWithoutModules(t *testing.T) {
 func TestModulesSameAsLocal(t *testing.T) {
 	testenv.Sequential(t)
 	for name, o := range map[string]remote.Options{"plain": {}, "near cache": {Near: remote.Near{Patterns: []string{"*"}}}} {
-		t.Run(name, func(t *testing.T) { storetest.CompareModules(t, local(t), open(t, o, served(t)), 5000) })
+		t.Run(name, func(t *testing.T) {
+			storetest.CompareModules(t, local(t), open(t, o, served(t)), testenv.Short(5000, 1000))
+		})
 	}
 }
 
@@ -69,7 +71,7 @@ func withRedisDialect(t *testing.T) (*redistest.Server, *store.Store) {
 func TestDocumentsMeanTheSameInRedisDialect(t *testing.T) {
 	testenv.Sequential(t)
 	_, s := withRedisDialect(t)
-	storetest.CompareModules(t, local(t), s, 2000)
+	storetest.CompareModules(t, local(t), s, testenv.Short(2000, 1000))
 }
 
 func TestPortablePathIsOneCommand(t *testing.T) {

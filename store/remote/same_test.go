@@ -37,6 +37,10 @@ func TestSameAsLocal(t *testing.T) {
 			return s
 		},
 	} {
+		// The shadow runs on Redis 8.0, the cluster runs on Valkey 8.1, and Redis 8.6 lies between two other versions.
+		if testing.Short() && (name == "redis-8.0" || name == "valkey-8.1" || name == "redis-8.6") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			if name != "reside" {
 				testenv.Slow(t)
@@ -48,6 +52,9 @@ func TestSameAsLocal(t *testing.T) {
 			here, far := local(t), start(t)
 			storetest.CompareScenarios(t, here, far)
 			storetest.CheckUpdates(t, far)
+			if name != "near cache" {
+				testenv.Sequential(t) // only there do random calls overlap with other work, the invalidations
+			}
 			storetest.CompareCalls(t, here, far, *calls, slices.Contains([]string{"redis-8.0", "redis-8.6", "redis-8.8", "valkey-9.1", "reside", "fake cluster", "shadow"}, name))
 		})
 	}

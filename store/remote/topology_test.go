@@ -116,7 +116,7 @@ func TestManySubscriptions(t *testing.T) {
 	d := deploy(t, "redis-7.0").standalone(0)
 	s := d.open(func(*remote.Options) {})
 	ctx, cancel := context.WithCancel(t.Context())
-	const many = 1100
+	many := testenv.Race(200, 1100)
 	for i := range many {
 		types.NewTopic[int](s, fmt.Sprint("user:", i)).Subscribe(ctx)
 	}

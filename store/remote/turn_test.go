@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -151,6 +152,7 @@ func TestConflictingCallsTakeTurns(t *testing.T) {
 		}, func(b *buyer, ctx context.Context) int { return int(must(b.stock.Len(ctx))) - 2 }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			raceOnlyIn(t, "Table.Update", "two records in either order")
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				const purchases = 480
@@ -193,6 +195,7 @@ func TestTurnsOnRealServers(t *testing.T) {
 }
 
 func TestUncontendedCallsTakeNoTurns(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		server := redistest.New(t, redistest.Options{})
 		b := newBuyer(t, server, time.Millisecond, remote.Options{})
@@ -416,6 +419,7 @@ func TestNoTurnsOnUnchangedRecord(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			raceOnlyIn(t, "same value")
 			synctest.Test(t, func(t *testing.T) {
 				const callers, calls = 16, 800
 				server := redistest.New(t, redistest.Options{})

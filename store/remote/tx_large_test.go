@@ -157,7 +157,7 @@ func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
 	largeIn(here).fill(t, n)
 	largeIn(far).fill(t, n)
 	seeds := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	for range 30 {
+	for range testenv.Short(30, 10) {
 		from := seeds.Uint64()
 		run := func(s *store.Store) (lines []string) {
 			require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
@@ -181,7 +181,8 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 	var o remote.Options
 	received := countReads(&o)
 	s := open(t, o, oracle.StartRedis(t))
-	largeIn(s).fill(t, 20000)
+	n := testenv.Short(20000, 2000) // each key is several times as large as the limit below
+	largeIn(s).fill(t, n)
 	m := must(firstOf(largeIn(s).stream.Group("g").Messages(t.Context(), "c")))
 	for name, fn := range map[string]func(context.Context, *store.Tx, large){
 		"ack": func(ctx context.Context, tx *store.Tx, _ large) {
@@ -192,7 +193,7 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 		"pop": func(ctx context.Context, _ *store.Tx, l large) {
 			popped := append(must(l.set.PopN(ctx, 2)), value(l.set.Pop(ctx)))
 			require.Equal(t, []bool{false, false, false}, must(l.set.ContainsEach(ctx, popped...)))
-			require.EqualValues(t, 19997, must(l.set.Len(ctx)))
+			require.EqualValues(t, n-3, must(l.set.Len(ctx)))
 		},
 		"messages": func(ctx context.Context, _ *store.Tx, l large) {
 			next := must(firstOf(l.stream.Group("g").Messages(ctx, "other")))
@@ -215,8 +216,8 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 		t.Logf("%s: %d bytes", name, received.Load()-before)
 		require.Less(t, received.Load()-before, int64(5000), name)
 	}
-	require.EqualValues(t, 19997, must(largeIn(s).set.Len(t.Context())))
-	require.EqualValues(t, 19999, must(largeIn(s).list.Len(t.Context())))
+	require.EqualValues(t, n-3, must(largeIn(s).set.Len(t.Context())))
+	require.EqualValues(t, n-1, must(largeIn(s).list.Len(t.Context())))
 }
 
 func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
@@ -249,7 +250,7 @@ func TestMessagesInUpdateSameAsLocal(t *testing.T) {
 	largeIn(here).fill(t, 400)
 	largeIn(far).fill(t, 400)
 	seeds := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	for i := range 150 {
+	for i := range testenv.Short(150, 50) {
 		from := seeds.Uint64()
 		run := func(s *store.Store) (lines []string) {
 			require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {

@@ -35,7 +35,13 @@ func TestUpdateSameAsLocal(t *testing.T) {
 				testenv.Sequential(t)
 			}
 			t.Parallel()
-			storetest.CompareTransactions(t, local(t), start(t), *transactions, name == "redis-8.0" || name == "redis-8.8" || name == "reside")
+
+			// All servers get the same transactions, so the short form runs all of them on only two.
+			n := testenv.Short(*transactions, 60)
+			if name == "redis-7.0" || name == "redis-8.8" {
+				n = *transactions
+			}
+			storetest.CompareTransactions(t, local(t), start(t), n, name == "redis-8.0" || name == "redis-8.8" || name == "reside")
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -17,6 +18,7 @@ import (
 )
 
 func TestLongViewNamesCauseAndRemedy(t *testing.T) {
+	testenv.Sequential(t)
 	for name, test := range map[string]struct {
 		timeout time.Duration
 		want    error

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 )
@@ -26,6 +27,7 @@ func openWithLargeKeys(t *testing.T) *store.Store {
 func elementName(i int) string { return strconv.Itoa(i) + "-element" }
 
 func TestScanInUpdateYieldsEachElementOnce(t *testing.T) {
+	testenv.Sequential(t)
 	t.Parallel()
 	s := openWithLargeKeys(t)
 	want := map[string]int{}
@@ -73,6 +75,7 @@ func TestScanInUpdateYieldsEachElementOnce(t *testing.T) {
 }
 
 func TestScanInUpdateSeesTheTransactionsWrites(t *testing.T) {
+	testenv.Sequential(t)
 	t.Parallel()
 	s := openWithLargeKeys(t)
 

@@ -18,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/hashslot"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -43,9 +44,11 @@ func TestUpdateRetriesConflicts(t *testing.T) {
 	t.Parallel()
 	s := open(t, remote.Options{RetryTimeout: 10 * time.Minute}, oracle.StartRedis(t))
 	var all sync.WaitGroup
-	for range 16 {
+	const callers = 16
+	rounds := testenv.Short(25, 8)
+	for range callers {
 		all.Go(func() {
-			for range 25 {
+			for range rounds {
 				assert.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 					return errors.Join(increment(ctx, tx, "a"), increment(ctx, tx, "b"))
 				}))
@@ -61,7 +64,7 @@ func TestUpdateRetriesConflicts(t *testing.T) {
 		})
 	}
 	all.Wait()
-	require.Equal(t, 400, intAt(t, s, "b"))
+	require.Equal(t, callers*rounds, intAt(t, s, "b"))
 }
 
 func TestResultsAreValidated(t *testing.T) {

@@ -262,10 +262,14 @@ func TestFakeRedis6WorksOrIsNamed(t *testing.T) {
 // none.
 func TestRandomCallsOnRedis6(t *testing.T) {
 	testenv.Sequential(t)
-	eachRedis6(t, func(t *testing.T, _, addr string) {
+	eachRedis6(t, func(t *testing.T, version, addr string) {
+		calls := testenv.Long(60000, 6000)
+		if version == "6.2" {
+			calls = testenv.Short(calls, 1500) // 6.0 lacks every command that 6.2 lacks
+		}
 		here := local(t)
 		far := open(t, remote.Options{}, addr)
-		storetest.CompareOnOldServer(t, here, far, testenv.Long(60000, 6000), needsRedis7)
+		storetest.CompareOnOldServer(t, here, far, calls, needsRedis7)
 	})
 }
 
