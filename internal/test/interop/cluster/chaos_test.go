@@ -27,6 +27,7 @@ const chaosTimeout = 200 * time.Millisecond
 // TestChaos injects one fault per round while all nodes make calls. The calls must be linearizable, every node must
 // make progress after each fault, and the copies must be equal in the end.
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	t.Run("memory", func(t *testing.T) { testChaos(t, layout{Config: Config{Shards: 1}}, (*rounds+1)/2) })
 	t.Run("disk", func(t *testing.T) { testChaos(t, layout{Config: Config{Shards: 4}, disk: true, spares: 1}, *rounds/2) })
 }
@@ -53,6 +54,7 @@ func testChaos(t *testing.T, l layout, rounds int) {
 	defer stop()
 	c.repair(ctx)
 	faults, counts := c.faults(), map[string]int{}
+	rounds = testenv.Short(rounds, min(rounds, len(faults))) // each kind of fault once
 	for round := 0; round < rounds && !t.Failed(); round++ {
 		if round%len(faults) == 0 {
 			c.rng.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })

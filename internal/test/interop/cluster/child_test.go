@@ -5,12 +5,15 @@ package cluster
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"log"
 	"log/slog"
 	"net/rpc"
 	"os"
+	"runtime"
 	"runtime/pprof"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -32,6 +35,10 @@ const (
 func TestMain(m *testing.M) {
 	name := os.Getenv(childVariable)
 	if name == "" {
+		// The tests mostly wait for elections and for the probation of new nodes, so raise the default of -parallel.
+		if err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))); err != nil {
+			log.Fatal(err)
+		}
 		os.Exit(m.Run())
 	}
 	if dir := os.Getenv(profilesVariable); dir != "" {

@@ -17,11 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestClientsFollowFailover stops a leader while Redis clients write. Their calls may fail, but the clients must find
 // the new leader before the node is replaced, and no acknowledged write may be lost.
 func TestClientsFollowFailover(t *testing.T) {
+	parallelIfSmall(t)
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprintf("shards=%d/kill", shards), func(t *testing.T) { testClients(t, shards, func(p *process) { kill(p) }) })
 		t.Run(fmt.Sprintf("shards=%d/close", shards), func(t *testing.T) { testClients(t, shards, (*process).close) })
@@ -30,7 +32,8 @@ func TestClientsFollowFailover(t *testing.T) {
 
 func testClients(t *testing.T, shards int, stop func(*process)) {
 	t.Parallel()
-	cli := redisCLI{t: t, path: oracle.LookPath(t, "redis-cli"), pace: time.Tick(20 * time.Millisecond)}
+	pace := time.Tick(testenv.Short(20*time.Millisecond, 60*time.Millisecond))
+	cli := redisCLI{t: t, path: oracle.LookPath(t, "redis-cli"), pace: pace}
 	f := startFleet(t, layout{Config: Config{Shards: shards, Timeout: 500 * time.Millisecond, ReplaceAfter: time.Second}})
 	victim := f.leader(0)
 	cli.addr = f.addrs[(victim+1)%3]

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/history"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // shardTags has a hash tag for each of three shards.
@@ -44,7 +45,8 @@ func (p *process) incr(key string) (int64, error) {
 }
 
 func (c *counter) run(ctx context.Context, t testing.TB, incr incrFunc) {
-	for last, pace := time.Now(), time.Tick(5*time.Millisecond); ctx.Err() == nil; <-pace {
+	pace := time.Tick(testenv.Short(5*time.Millisecond, 20*time.Millisecond))
+	for last := time.Now(); ctx.Err() == nil; <-pace {
 		value, err := incr(c.key)
 		if err != nil {
 			c.errs, c.pending = append(c.errs, err), c.pending+1

@@ -178,7 +178,7 @@ func (f *fleet) settle() {
 // eventually polls check until it returns nil.
 func eventually(t testing.TB, check func() error) {
 	t.Helper()
-	poll, err := time.Tick(20*time.Millisecond), check()
+	poll, err := time.Tick(50*time.Millisecond), check()
 	for start := time.Now(); err != nil && time.Since(start) < hangTimeout && !t.Failed(); err = check() {
 		<-poll
 	}

@@ -73,6 +73,7 @@ func (f *fleet) verifyKeys() {
 }
 
 func TestRollingRestartWithoutDisks(t *testing.T) {
+	parallelIfSmall(t)
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprintf("shards=%d", shards), func(t *testing.T) {
 			f := startLoaded(t, layout{Config: Config{Shards: shards, Timeout: calmTimeout}})
@@ -97,7 +98,13 @@ func TestGrowAndShrink(t *testing.T) {
 		p.must("Leave", none{}, nil)
 		f.close(p)
 	}
-	f.settle()
+
+	// The new nodes get no leadership during their probation of 90 seconds. TestClientsFollowFailover waits for a
+	// shorter one.
+	f.await(func(s cluster.Status) bool { return f.healthy(s) && len(s.Nodes) == 3 })
+	if !testing.Short() {
+		f.settle()
+	}
 	f.load()
 	require.Empty(t, f.verify())
 }
