@@ -52,22 +52,25 @@ func TestPooledTimersStayOnTheirSideOfBubble(t *testing.T) {
 }
 
 func TestRueidisCacheSeesExpiry(t *testing.T) {
-	check := func(t *testing.T, pass func(*redistest.Server, rueidis.Client)) {
+	check := func(t *testing.T, ttl time.Duration, pass func(*redistest.Server, rueidis.Client)) {
 		fake := redistest.New(t, redistest.Options{})
 		c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{":0"}, DialCtxFn: fake.DialCtx, PipelineMultiplex: -1})
 		for range 100 {
-			require.NoError(t, c.Do(t.Context(), c.B().Set().Key("k").Value("v").Ex(time.Hour).Build()).Error())
+			require.NoError(t, c.Do(t.Context(), c.B().Set().Key("k").Value("v").Ex(ttl).Build()).Error())
 			require.NoError(t, c.Do(t.Context(), c.B().Ping().Build()).Error())
 			expect(t, "v")(c.DoCache(t.Context(), c.B().Get().Key("k").Cache(), 2*time.Hour).ToString())
 			pass(fake, c)
 			require.True(t, rueidis.IsRedisNil(c.DoCache(t.Context(), c.B().Get().Key("k").Cache(), 2*time.Hour).Error()))
 		}
 	}
-	check(t, func(fake *redistest.Server, c rueidis.Client) {
+	check(t, time.Hour, func(fake *redistest.Server, c rueidis.Client) {
 		fake.Clock().Advance(time.Hour)
 		require.NoError(t, c.Do(t.Context(), c.B().Ping().Build()).Error())
 	})
-	synctest.Test(t, func(t *testing.T) { check(t, func(*redistest.Server, rueidis.Client) { time.Sleep(time.Hour) }) })
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 10 * time.Second // the client's pings make a long sleep expensive
+		check(t, ttl, func(*redistest.Server, rueidis.Client) { time.Sleep(ttl) })
+	})
 }
 
 func TestRueidisLockAfterTimeHasPassed(t *testing.T) {

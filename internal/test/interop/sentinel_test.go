@@ -41,7 +41,7 @@ func (w *writer) run(ctx context.Context, add func(member string) bool) {
 			w.acked = append(w.acked, member)
 			w.mu.Unlock()
 		}
-		if i%10 == 0 {
+		if i%testenv.Short(10, 2) == 0 {
 			<-time.After(20 * time.Millisecond)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -19,7 +20,6 @@ import (
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/resp"
@@ -85,11 +85,9 @@ func fullServedDisk(t *testing.T) fullStore {
 // addBallast adds incompressible values of the given size until s rejects one.
 func addBallast(t *testing.T, s *store.Store, size int) {
 	value := make([]byte, size)
-	random := testenv.Rand(t, 0)
+	random := rand.NewChaCha8([32]byte{})
 	for key := 0; ; key++ {
-		for i := range value {
-			value[i] = byte(random.Uint32())
-		}
+		_, _ = random.Read(value)
 		if types.NewString[[]byte](s, strconv.Itoa(key)).Set(t.Context(), value) != nil {
 			return
 		}
@@ -114,7 +112,10 @@ func TestHandlersInFullStore(t *testing.T) {
 			"net growth":     testFullNetGrowth,
 			"schedule":       testFullSchedule,
 		} {
-			t.Run(kind+"/"+name, func(t *testing.T) { test(t, open(t)) })
+			t.Run(kind+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				test(t, open(t))
+			})
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -83,7 +84,7 @@ func testFullWrites(t *testing.T, s fullStore) {
 
 // testFullTransactions checks that concurrent transactions lose no update.
 func testFullTransactions(t *testing.T, s fullStore) {
-	const jobs = 100
+	jobs := testenv.Short(100, 30)
 	orders := openOrders(t, s.Store)
 	total := types.NewString[int](s, "total")
 	var lastID atomic.Int64

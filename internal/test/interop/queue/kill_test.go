@@ -168,7 +168,7 @@ func testKilled(t *testing.T, addr string, processes []process) {
 	}
 	s := remote.New(remote.Options{Addresses: []string{addr}, RetryTimeout: hangTimeout})
 	defer func() { _ = s.Close() }()
-	q, jobs := killQueue(s), *killJobs
+	q, jobs := killQueue(s), testenv.Short(*killJobs, min(*killJobs, 1200))
 	window := make(chan struct{}, 500) // limits the backlog, so that jobs are being added during the kills
 	stopAdding := addAll(t, q, jobs, window)
 	defer stopAdding()

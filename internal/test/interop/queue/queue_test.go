@@ -110,7 +110,7 @@ func TestBackends(t *testing.T) {
 }
 
 func testEachJobRunsOnce(t *testing.T, b backend.Backend) {
-	const n = 500
+	n := testenv.Short(500, 150)
 	jobs := make(chan queue.Job[int], 2*n)
 	var stops []func() error
 	for range 3 {

@@ -101,8 +101,9 @@ func TestRandomHistories(t *testing.T) {
 			require.NoError(t, r.open(ctx))
 
 			rare := []func(context.Context) error{r.load, r.failDisk, r.failScript, r.restore, r.changeIndex, r.shrink}
-			period := min(*randomSteps/len(rare), 100)
-			for i := range *randomSteps {
+			steps := testenv.Short(*randomSteps, *randomSteps/2)
+			period := min(steps/len(rare), 100)
+			for i := range steps {
 				step := r.step
 				if i%period == period/2 {
 					step = rare[i/period%len(rare)]
@@ -114,7 +115,7 @@ func TestRandomHistories(t *testing.T) {
 				}
 				require.NoError(t, err, "step %d", i)
 			}
-			require.Greater(t, r.compared, *randomSteps/4, "expected most snapshots to be readable")
+			require.Greater(t, r.compared, steps/4, "expected most snapshots to be readable")
 
 			r.closeAll()
 			require.NoError(t, poll(ctx, func() (bool, error) { return r.reader.Stats().TableHistory == 0, nil }))

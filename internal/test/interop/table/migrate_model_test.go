@@ -262,7 +262,11 @@ func TestCopyingAgainLosesNoWrite(t *testing.T) {
 			old := openNumbers(ctx, d.store(0), "old", "")
 			numbers := openNumbers(ctx, d.store(0), "new", "")
 			source := fillNumbers(t, old, overBatch, 0)
-			for round := range testenv.Long(200, 12) {
+			stride := 1
+			if kind.slow {
+				stride = testenv.Short(1, 3) // it runs the same scripts as the deployment "redis"
+			}
+			for round := 0; round < testenv.Long(200, 12); round += stride {
 				require.NoError(t, numbers.Drop(ctx))
 				require.NoError(t, table.Migrate(ctx, numbers, old, keepNumber))
 				want := maps.Clone(source)

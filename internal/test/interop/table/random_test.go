@@ -30,9 +30,13 @@ func TestRandomTables(t *testing.T) {
 			if d.slow {
 				testenv.Slow(t)
 			}
+			steps := *randomSteps
+			if d.slow {
+				steps = testenv.Short(steps, steps/4) // it runs the same scripts as the deployment "redis"
+			}
 			started := d.start(t)
-			runRandom(t, started, testenv.Rand(t, 2*stream), "integer keys", numbers)
-			runRandom(t, started, testenv.Rand(t, 2*stream+1), "string keys", texts)
+			runRandom(t, started, testenv.Rand(t, 2*stream), steps, "integer keys", numbers)
+			runRandom(t, started, testenv.Rand(t, 2*stream+1), steps, "string keys", texts)
 		})
 	}
 }
@@ -47,7 +51,7 @@ type randomRun[K any] struct {
 	clients [numClients]caller[K]
 }
 
-func runRandom[K any](t *testing.T, d deployment, r *rand.Rand, name string, keys domain[K]) {
+func runRandom[K any](t *testing.T, d deployment, r *rand.Rand, steps int, name string, keys domain[K]) {
 	ctx := t.Context()
 	run := &randomRun[K]{Rand: r, deployment: d, name: name, keys: keys, model: newModel()}
 	require.NoError(t, run.openAll(ctx))
@@ -56,8 +60,8 @@ func runRandom[K any](t *testing.T, d deployment, r *rand.Rand, name string, key
 	rare := []func(context.Context, int) error{
 		run.loadRecords, run.interruptBuild, run.loadExpired, run.killDuringBuild, run.checkStored, run.shrink,
 	}
-	period := min(*randomSteps/len(rare), 100)
-	for i := range *randomSteps {
+	period := min(steps/len(rare), 100)
+	for i := range steps {
 		step := run.step
 		if i%period == period/2 {
 			step = rare[i/period%len(rare)]
