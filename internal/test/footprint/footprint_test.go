@@ -62,7 +62,7 @@ func TestFunctionsInUserPackages(t *testing.T) {
 // over a hundred functions to it.
 func TestFunctionsInTestsOfTypes(t *testing.T) {
 	archive := runGo(t, "list", "-export", "-test", `-f={{if eq .Name "types_test"}}{{.Export}}{{end}}`, module+"types")
-	require.LessOrEqual(t, len(functions(t, archive)), 41500)
+	require.LessOrEqual(t, len(functions(t, archive)), 25500)
 }
 
 func TestDependencies(t *testing.T) {
