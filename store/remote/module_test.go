@@ -24,7 +24,7 @@ import (
 
 // TestLargeModuleKeysInTransaction uses keys that are too large to be downloaded at their first use.
 func TestLargeModuleKeysInTransaction(t *testing.T) {
-	ctx, s := t.Context(), open(t, remote.Options{}, served(t))
+	ctx, s := t.Context(), open(t, remote.Options{Timeout: testenv.HangTimeout}, served(t))
 	numbers, seen := types.NewDocument[[]int](s, "document"), types.NewBloomFilter[string](s, "filter")
 	last := types.NewDocumentPath[int](s, "document", "$[-1]")
 	require.NoError(t, numbers.Set(ctx, make([]int, 100_000)))
