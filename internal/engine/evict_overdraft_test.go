@@ -126,6 +126,7 @@ func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
 }
 
 func TestLeaseOfFewStripesDoesNotBlockWriters(t *testing.T) {
+	testenv.Sequential(t)
 	forEachHolder(t, func(t *testing.T, hold holder) {
 		policies := []Policy{AllKeysLRU, AllKeysRandom, AllKeysTinyLFU}
 		for _, p := range testenv.Short(policies, policies[:1]) {

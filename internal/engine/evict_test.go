@@ -257,6 +257,7 @@ func TestEvictionSparesReaccessedCandidates(t *testing.T) {
 
 // TestEvictionInProgressStops changes the engine's state after the checks with which Evict begins.
 func TestEvictionInProgressStops(t *testing.T) {
+	testenv.Sequential(t)
 	for name, stop := range map[string]func(*Engine){
 		"pause":        func(e *Engine) { e.PauseExpiry() },
 		"higher limit": func(e *Engine) { e.Configure(func(c *Config) { c.MaxMemory *= 4 }) },

@@ -118,6 +118,7 @@ func TestIdleStoreHasNoTimer(t *testing.T) {
 
 // TestExpiryWakeUps expires keys over a whole day and checks that nearby expiration times share a timer wake-up.
 func TestExpiryWakeUps(t *testing.T) {
+	testenv.Sequential(t)
 	const keys = 20_000
 	clock, day := newFakeClock(), 24*time.Hour
 	e := newEngine(t, Options{Clock: clock})
@@ -239,6 +240,7 @@ func TestExpiredKeyIsWrittenAgain(t *testing.T) {
 }
 
 func TestRandomKeyOfReplica(t *testing.T) {
+	testenv.Sequential(t)
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Replica: true, Seed: 1})
 	for i := range 50 {

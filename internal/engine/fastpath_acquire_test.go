@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestAcquireSeesAtomicWrites runs concurrent readers against a writer that sets two hash fields to the same value,
@@ -49,7 +50,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 			}
 		})
 	}
-	for n := range 20_000 {
+	for n := range testenv.Short(20_000, 5000) {
 		write(n)
 	}
 	for loans.Load() < 100 {

@@ -267,6 +267,7 @@ func TestCollectionFastPathsMatchMutators(t *testing.T) {
 }
 
 func TestDeleteFastReleasesMemory(t *testing.T) {
+	testenv.Sequential(t)
 	if invariants.Enabled {
 		t.Skip("the invariants tag disables the write fast path")
 	}
@@ -325,6 +326,7 @@ func TestAcquireBytes(t *testing.T) {
 
 // TestSetManyFast compares an engine that uses SetManyFast, where possible, with one that always uses a Tx.
 func TestSetManyFast(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{Stripes: 8}), newEngine(t, Options{Stripes: 8})
 	quickly := 0

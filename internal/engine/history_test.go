@@ -193,6 +193,7 @@ func TestMembersRemembersGaps(t *testing.T) {
 }
 
 func TestShortCountsDoNotReadLog(t *testing.T) {
+	testenv.Sequential(t)
 	const elements = 10_000
 	ctx := t.Context()
 	e := newEngine(t, Options{})
@@ -284,6 +285,7 @@ func TestPinRejectsKeysOutsidePartialCopy(t *testing.T) {
 }
 
 func TestCursorReadsBacklogWithoutLock(t *testing.T) {
+	testenv.Sequential(t)
 	const commits = 50_000
 	e := newEngine(t, Options{Stripes: 1})
 	versions, err := e.Pin(t.Context(), tableKeys[:1], PinOptions{Follow: true})

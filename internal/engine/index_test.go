@@ -142,6 +142,7 @@ func TestDeleteCompactsHeap(t *testing.T) {
 // close to it.
 func TestMemoryPerKey(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
+	keys := testenv.Short(240_000, 120_000) // the table doubles once during the second half
 	for _, c := range []struct {
 		value    int
 		deadline bool
@@ -152,15 +153,17 @@ func TestMemoryPerKey(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			var at int64
 			before, worst := heapInUse(), 0.0
-			for i := range 240_000 {
+			for i := range keys {
 				k := key("key:%012d", i)
 				if c.deadline {
 					at = e.Now() + 3_600_000 + int64(i*7919%100_000)
 				}
 				tx := e.BeginKey(k)
-				require.NoError(t, tx.PutString(k, make([]byte, c.value), at))
+				if err := tx.PutString(k, make([]byte, c.value), at); err != nil {
+					t.Fatal(err)
+				}
 				tx.Commit()
-				if i > 120_000 && i%20_000 == 0 {
+				if i > keys/2 && i%(keys/12) == 0 {
 					worst = max(worst, float64(heapInUse()-before)/float64(i+1))
 				}
 			}
@@ -212,6 +215,7 @@ func TestStringsThatGrowAndShrink(t *testing.T) {
 }
 
 func TestSetManyFastCompactsHeap(t *testing.T) {
+	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 1})
 	putUntil(t, e, "first", 0) // the fast path does not create a database
 	heap := &e.stripes[0].spaces[0].keys.heap

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // ranInChild runs the calling top-level test in a new process with additional environment variables, and reports true.
@@ -64,6 +66,7 @@ func TestSmallStores(t *testing.T) {
 }
 
 func TestThousandStores(t *testing.T) {
+	testenv.Sequential(t)
 	stores := make([]*Engine, 1000)
 	heap := heapOf(func() {
 		for i := range stores {

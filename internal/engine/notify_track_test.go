@@ -117,6 +117,7 @@ func formatTracked(e *Entry, db int) string {
 // key it read changes, that a broadcast tracker is notified of every change under its prefix, and that a rollback
 // notifies neither.
 func TestTrackersMissNoChange(t *testing.T) {
+	testenv.Sequential(t)
 	clock := newFakeClock()
 	r := rand.New(rand.NewPCG(7, 7))
 	e := newEngine(t, Options{Clock: clock, Stripes: 8})

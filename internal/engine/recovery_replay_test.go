@@ -62,6 +62,7 @@ func TestReplayMatchesOriginal(t *testing.T) {
 // TestSnapshotPlusLogRestoresState loads snapshots from many positions of a history and replays the later records
 // on each.
 func TestSnapshotPlusLogRestoresState(t *testing.T) {
+	testenv.Sequential(t)
 	s := newScene(t, rand.NewPCG(1, 62))
 	log := new(recorder)
 	change(t, s.e, func(tx *Tx) error { attach(tx, log); return nil })

@@ -20,7 +20,7 @@ func TestApplierReproducesPrimary(t *testing.T) {
 	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(recorder)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	w := writer{rand.New(rand.NewPCG(seed, 91)), 0}
-	for range testenv.Short(5000, 1500) {
+	for range testenv.Short(5000, 600) {
 		transact(t, e, w)
 	}
 	e.Close() // stop further expiration

@@ -70,6 +70,7 @@ func heapNow() int64 {
 // TestForkDoesNotRetainDeletedObject checks that a fork does not keep alive a collection that its parent grew and
 // then deleted.
 func TestForkDoesNotRetainDeletedObject(t *testing.T) {
+	testenv.Sequential(t)
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 1)
 	f := e.Fork(clocks.System{})
@@ -83,6 +84,7 @@ func TestForkDoesNotRetainDeletedObject(t *testing.T) {
 
 // TestRenameReleasesPreimage renames a hash during a snapshot and checks that no memory is retained afterward.
 func TestRenameReleasesPreimage(t *testing.T) {
+	testenv.Sequential(t)
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 100_000)
 	hour := time.Now().Add(time.Hour).UnixMilli()

@@ -247,6 +247,7 @@ func TestRetainedChunksNotReused(t *testing.T) {
 
 // TestExportAndLoadAllocateLittle checks that neither Export nor Load allocates per key.
 func TestExportAndLoadAllocateLittle(t *testing.T) {
+	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 1})
 	for i := range 20_000 {
 		put(t, e, fmt.Sprint("key", i))

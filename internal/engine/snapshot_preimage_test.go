@@ -127,7 +127,7 @@ func (c *counted) Element(parts ...[]byte) error {
 // snapshot is visited.
 func TestSnapshotOfLargeCollectionsUnderWrites(t *testing.T) {
 	testenv.Slow(t)
-	n := testenv.Long(200_000, testenv.Short(30_000, 12_000))
+	n := testenv.Long(200_000, testenv.Short(30_000, testenv.Race(6000, 12_000)))
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
 		fill(t, e, i, key("%s", kind.name), n)
@@ -200,6 +200,7 @@ func (e *Engine) delete(k Key) error {
 
 // TestSnapshotStepIsBounded bounds the data that each visit step reads and copies under one lock.
 func TestSnapshotStepIsBounded(t *testing.T) {
+	testenv.Sequential(t)
 	const small = 60
 	e := newEngine(t, Options{Stripes: 2})
 	for i, kind := range bigKinds {

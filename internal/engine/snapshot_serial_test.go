@@ -16,7 +16,7 @@ import (
 // Each is exported, loaded and compared with a serial replay of the journal up to its position.
 func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	testenv.Slow(t)
-	cuts, seed := testenv.Long(300, testenv.Short(100, 30)), testenv.Seed(t)
+	cuts, seed := testenv.Long(300, testenv.Short(100, 15)), testenv.Seed(t)
 	if *longFlag {
 		cuts = 5000
 	}

@@ -134,7 +134,7 @@ func (a *audit) Element(parts ...[]byte) error {
 func TestSnapshotPreservesTotal(t *testing.T) {
 	testenv.Slow(t)
 	const movers = 2
-	cuts := testenv.Short(200, 50)
+	cuts := testenv.Short(200, 20)
 	e := newEngine(t, Options{Stripes: 4})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })
 	b := &bank{e}

@@ -378,6 +378,7 @@ func TestUndoOfLongStringSavesOnlyEdits(t *testing.T) {
 }
 
 func TestLargeTransactionReleasesBuffers(t *testing.T) {
+	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 1})
 	e.Attach(e.Tap(func(Record) {}))
 	k := key("k")
