@@ -196,6 +196,7 @@ var volatileText = regexp.MustCompile(`"id=[^"]*"|"age-seconds" "[^"]*"|"(entry-
 // TestACLEnforcementMatchesRedis runs commands as a user with random rules: directly, in a transaction whose user
 // changes before EXEC, and from a script. It compares the replies and the ACL log.
 func TestACLEnforcementMatchesRedis(t *testing.T) {
+	testenv.Sequential(t)
 	redisAddr := oracle.StartOther(t, "redis-8.0")
 	_, addr := start(t, Options{})
 	g := newRuleGen(t, redisAddr)

@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -53,6 +54,7 @@ func dataCommands(t *testing.T, table *command.Table) map[string][]dataCommand {
 // TestEveryCommandOnAClosedStore checks that every data command in the test scripts returns an error after the
 // store is closed.
 func TestEveryCommandOnAClosedStore(t *testing.T) {
+	testenv.Sequential(t)
 	const closed = "-ERR reside: the store is closed\r\n"
 	s, addr := startDurable(t, durable.Options{})
 	c := dial(t, addr)

@@ -128,7 +128,7 @@ func TestNoMessageAfterUnsubscribe(t *testing.T) {
 			}
 			c, messages := dial(t, addr), 0
 			c.ask("HELLO " + proto)
-			for i := range testenv.Short(2000, 300) {
+			for i := range testenv.Short(2000, 150) {
 				c.send("SUBSCRIBE a\r\n")
 				require.Contains(t, c.read(), `["subscribe" "a" :1]`)
 				if i%3 == 0 {

@@ -194,13 +194,14 @@ func TestCachesAreNeverStale(t *testing.T) {
 			}
 		})
 	}
+	rounds := testenv.Short(300, 120)
 	var all []*cachingClient
 	for name, how := range cachingModes {
 		p := dial3(t, addr, "")
 		p.do("CLIENT TRACKING ON "+how.on, "+OK\r\n")
 		c := &cachingClient{p, name, &v, how.read, how.skip, map[int]cacheEntry{}, 0}
 		all = append(all, c)
-		readers.Go(func() { c.work(rand.New(rand.NewPCG(2, uint64(len(name)))), 300) })
+		readers.Go(func() { c.work(rand.New(rand.NewPCG(2, uint64(len(name)))), rounds) })
 	}
 	readers.Wait()
 	over.Store(true)

@@ -59,6 +59,7 @@ func TestConfigGetHasRedisParams(t *testing.T) {
 // resulting values with those of Redis 8.0, which unlike 7.0 has all the parameters of 7.2.
 func TestConfigSetOfStoredParamsAsRedis(t *testing.T) {
 	testenv.Slow(t)
+	testenv.Sequential(t)
 	_, addr := start(t, Options{})
 	ours, redis := oracle.NodeAt(t, addr), oracle.NodeAt(t, oracle.StartOther(t, "redis-8.0"))
 	notCompared := map[string]string{

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // repeatingConn is a connection that delivers input again for each signal on next. It signals on waits when the
@@ -54,6 +55,7 @@ func (e *repeatingConn) SetWriteDeadline(time.Time) error { return nil }
 // TestWireAllocatesNothing checks that common commands do not allocate between reading the request and writing the
 // reply.
 func TestWireAllocatesNothing(t *testing.T) {
+	testenv.Sequential(t)
 	if invariants.Enabled {
 		t.Skip("the invariants tag adds allocations")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -156,6 +157,7 @@ func compare(t *testing.T, redis, reside string, inputs map[string]string) {
 
 // TestJunkEqualsOracle checks that the replies to random bytes, with frequent RESP type markers, match Redis.
 func TestJunkEqualsOracle(t *testing.T) {
+	testenv.Sequential(t)
 	redis := oracle.StartRedis(t)
 	_, reside := start(t, Options{})
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -193,6 +195,7 @@ func startBystander(t *testing.T, addr string) {
 				return
 			}
 			n++
+			time.Sleep(time.Millisecond) // without a pause, it would take most of the CPU time of a test
 		}
 	}()
 	t.Cleanup(func() {
@@ -231,6 +234,7 @@ func TestDeclaredLengthsAllocateNothing(t *testing.T) {
 
 // TestIdleConnectionReleasesBuffers checks the memory of a connection that has sent large commands and is now idle.
 func TestIdleConnectionReleasesBuffers(t *testing.T) {
+	testenv.Sequential(t)
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("PING", "+PONG\r\n")

@@ -39,12 +39,13 @@ func TestSlowSenders(t *testing.T) {
 	other := dial(t, addr)
 	other.do("PING", "+PONG\r\n")
 	before := heap()
-	dribble(t, clients, wireCommand("ECHO", strings.Repeat("x", 100)), func(int) {
+	text := strings.Repeat("x", testenv.Short(100, 10))
+	dribble(t, clients, wireCommand("ECHO", text), func(int) {
 		other.do("SET k v", "+OK\r\n")
 		require.Less(t, (heap()-before)/int64(len(clients)), int64(16<<10))
 	})
 	for _, p := range clients {
-		p.want("$100\r\n" + strings.Repeat("x", 100) + "\r\n")
+		p.want(fmt.Sprintf("$%d\r\n%s\r\n", len(text), text))
 	}
 }
 

@@ -95,6 +95,7 @@ func TestExecRolledBackAtLimit(t *testing.T) {
 }
 
 func TestEvalCacheEvictsLeastRecentlyUsed(t *testing.T) {
+	testenv.Sequential(t)
 	s, addr := start(t, Options{})
 	p := dial(t, addr)
 	digest := func(i int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Appendf(nil, "return %d", i))) }

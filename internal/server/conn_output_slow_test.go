@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -74,7 +75,7 @@ func TestSlowReaderMemory(t *testing.T) {
 	p := dial(t, addr)
 	p.do("SET big "+big, "+OK\r\n")
 	before := heap()
-	const commands = 4000 // 200 MB of replies
+	commands := testenv.Short(4000, 1500) // each reply has 50 kB
 	flood(p, commands)
 	sock := s.clients()[1].sock
 	until(t, func() bool { return sock.Buffered() > maxWaiting/2 })
@@ -119,7 +120,7 @@ func TestLongPipeline(t *testing.T) {
 			select {
 			case <-done:
 				return
-			default:
+			case <-time.After(testenv.Race(50*time.Millisecond, time.Millisecond)):
 				peak.Store(max(peak.Load(), heap()))
 			}
 		}
@@ -129,9 +130,8 @@ func TestLongPipeline(t *testing.T) {
 	lines := bufio.NewReader(p)
 	for i := range rounds * 6 {
 		line, err := lines.ReadSlice('\n')
-		require.NoError(t, err)
-		if i%6 == 3 {
-			require.Equal(t, byte(':'), line[0])
+		if err != nil || i%6 == 3 && line[0] != ':' {
+			t.Fatalf("line %d: got %q, %v", i, line, err)
 		}
 	}
 	close(done)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestPushesAreBounded checks that a tracking client that never reads is disconnected. Backpressure pauses its
@@ -33,7 +34,7 @@ func TestPushesAreBounded(t *testing.T) {
 		require.Equal(t, pushOf("k"+long), reads.read())
 		if writes == 100 {
 			// A large pending reply does not count toward the limit for pushes.
-			require.Equal(t, 400*len(big)+2, len(patient.read()))
+			require.Equal(t, 400*len(big), len(patient.bulk()))
 		}
 		require.Less(t, writes, 10_000)
 	}
@@ -47,18 +48,19 @@ func TestPushesDoNotSplitReplies(t *testing.T) {
 	_, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)
 	w.do("SET big "+big, "+OK\r\n")
+	writes := testenv.Short(20_000, 5000)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		w.send(strings.Repeat("SET k v\r\n", 20_000))
-		for range 20_000 {
+		w.send(strings.Repeat("SET k v\r\n", writes))
+		for range writes {
 			_, err := oracle.ReadValue(w.r)
 			assert.NoError(t, err)
 		}
 	}()
 	pushes, replies := 0, 0
 	require.Equal(t, pushOf("big"), c.read())
-	for i := 0; pushes < 20_000; i++ {
+	for i := 0; pushes < writes; i++ {
 		c.send("GET big\r\nMULTI\r\nGET big\r\nPING\r\nEXEC\r\n")
 		for at := 0; at < 5; {
 			v := c.read()
@@ -81,7 +83,7 @@ func TestPushesDoNotSplitReplies(t *testing.T) {
 func TestUnblockedClientReceivesInvalidation(t *testing.T) {
 	s, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)
-	for range 1000 {
+	for range testenv.Short(1000, 200) {
 		c.send("BLPOP l 0\r\n")
 		until(t, func() bool { return s.eng.Stats().Waiting == 1 })
 		w.do("RPUSH l x", ":1\r\n")

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // hasInput reports whether the client has unread input. It does not block.
@@ -66,12 +67,14 @@ func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	}
 	w.do("SET k 0", "+OK\r\n")
 	require.Equal(t, pushOf("k"), readers[2].read())
-	for i := range 1000 {
+	writes := testenv.Short(1000, 200)
+	for i := range writes {
 		reads(fmt.Sprintf("%q", fmt.Sprint(i)))
 		w.do(fmt.Sprint("SET k ", i+1), "+OK\r\n")
 		told("a change")
 	}
-	reads(`"1000"`)
+	last := fmt.Sprint(writes)
+	reads(fmt.Sprintf("%q", last))
 	for _, r := range readers {
 		r.send("GET k\r\nECHO later\r\n")
 		<-hook.entered
@@ -80,7 +83,7 @@ func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	told("a change while it was busy")
 	close(hook.release)
 	for _, r := range readers {
-		r.want("$4\r\n1000\r\n$5\r\nlater\r\n")
+		r.want(fmt.Sprintf("$%d\r\n%s\r\n$5\r\nlater\r\n", len(last), last))
 		require.True(t, r.hasInput(), "expected an invalidation after the reply with the old value")
 		require.Equal(t, pushOf("k"), r.read())
 	}

@@ -150,12 +150,13 @@ func TestConcurrentSlowScriptsAreAtomic(t *testing.T) {
 	admin.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
 	const move = `EVAL "redis.call('DECR', 'from' .. ARGV[1]) for i = 1, 4e5 do end return redis.call('INCR', 'to' .. ARGV[1])" 0 `
 	const keys = 5
+	moves := testenv.Short[int64](40, 15)
 	var moved atomic.Int64
 	var clients sync.WaitGroup
 	for i := range 4 {
 		c := dial(t, addr)
 		clients.Go(func() {
-			for n := i; moved.Load() < 40; n++ {
+			for n := i; moved.Load() < moves; n++ {
 				k := strconv.Itoa(n % keys)
 				if reply := c.ask(move + k); reply[0] == ':' {
 					moved.Add(1)

@@ -11,11 +11,13 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestLocalScriptsCanCallEveryCommand checks that an in-process script, which has no connection, can call every
 // command that a client's script can.
 func TestLocalScriptsCanCallEveryCommand(t *testing.T) {
+	testenv.Sequential(t)
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s, err := lua.Compile([]byte("return redis.call(unpack(ARGV))"))
