@@ -184,6 +184,7 @@ func TestCloseSnapshotKeepsOrdinarySnapshot(t *testing.T) {
 
 // TestCloseSnapshotsDoNotLetSegmentsPileUp runs a program whose every run ends with a snapshot.
 func TestCloseSnapshotsDoNotLetSegmentsPileUp(t *testing.T) {
+	testenv.Sequential(t)
 	d := vfstest.NewMem()
 	for run := range 40 {
 		s := openOn(t, d, store.Options{})
@@ -238,6 +239,7 @@ func TestCloseSnapshotSurvivesFaults(t *testing.T) {
 }
 
 func TestCloseSnapshotFollowsSyncAndTimesOut(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfstest.NewMem()
 		d := vfstest.NewFaults(mem)

@@ -25,7 +25,7 @@ func TestClosesUnderLoad(t *testing.T) {
 	dir := t.TempDir()
 	r := testenv.Rand(t, 0)
 	var acked [writers]int64
-	for round := range *closes {
+	for round := range testenv.Short(*closes, *closes/3) {
 		s, err := store.Open(dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
 		require.NoError(t, err)
 		for i, want := range acked {

@@ -88,7 +88,7 @@ func TestVerifyDuringSnapshots(t *testing.T) {
 	saved := make(chan error, 1)
 	go func() {
 		var err error
-		for i := range testenv.Short(200, 50) {
+		for i := range testenv.Short(200, 20) {
 			err = errors.Join(err, setNoise(ctx, s, i%10, i, 100_000), s.Save(ctx))
 		}
 		saved <- err

@@ -7,11 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 func TestKeysThatResembleProtectedKeysAreEvicted(t *testing.T) {
+	testenv.Sequential(t)
 	value := strings.Repeat("x", 500)
 	for _, format := range []string{
 		"playqueue:{%d}:state",       // a queue's state is a hash

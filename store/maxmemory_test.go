@@ -61,7 +61,7 @@ func TestConcurrentWritersStayWithinMaxMemory(t *testing.T) {
 		}, name)
 	}
 	const large, tiny, writers = 64 << 20, 256 << 10, 8000 // near the race detector's goroutine limit
-	for i, c := range []struct {
+	for _, c := range []struct {
 		name  string
 		limit int64
 		size  int
@@ -79,8 +79,8 @@ func TestConcurrentWritersStayWithinMaxMemory(t *testing.T) {
 		{"small store, refused", tiny, 20, store.NoEviction, set},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if i%4 != 3 {
-				testenv.SkipShort(t, "starts 8,000 goroutines, as the cases that run do")
+			if c.name != "small store, update" {
+				testenv.SkipShort(t, "starts 8,000 goroutines, as the case that runs does")
 			}
 			most := peakMemory(t, store.Options{MaxMemory: c.limit, Eviction: c.evict}, writers, c.size, c.write)
 			t.Logf("%.4f of the limit", float64(most)/float64(c.limit))

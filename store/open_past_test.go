@@ -23,6 +23,7 @@ import (
 // TestOpenPast checks that every position and time can be recovered from any earlier backup together with the
 // archive and the directory.
 func TestOpenPast(t *testing.T) {
+	testenv.Sequential(t)
 	dir, archived := t.TempDir(), t.TempDir()
 	clock := &stepClock{now: time.UnixMilli(1_800_000_000_000)}
 	s, err := store.Open(dir, store.Options{Clock: clock, Durability: store.Durability{Sync: store.SyncAlways}})

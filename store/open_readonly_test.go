@@ -214,6 +214,7 @@ func TestReadOnlyStoreFeedsFollower(t *testing.T) {
 }
 
 func TestRandomCallsDoNotChangeReadOnlyStore(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := openTailStore(t, t.TempDir())
 		callHandles(t, m.Store)

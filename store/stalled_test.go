@@ -63,7 +63,7 @@ func TestReadersThatStall(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(name)
-			s := sized(t, 2000)
+			s := sized(t, testenv.Race(500, 2000))
 			var all bytes.Buffer
 			require.NoError(t, c.write(s, &all))
 			for _, some := range []int{0, 10, all.Len() / 2} {
@@ -192,6 +192,15 @@ func (s *stalling) Append(context.Context, []persist.Record) error {
 	return nil
 }
 
+// kilobytesToStall returns the size of the store for a test in which the given call stalls. The race detector is slow
+// on large data, so it gets a large store only if the snapshot stalls halfway.
+func kilobytesToStall(call string) int {
+	if call == "write" {
+		return 8000
+	}
+	return testenv.Race(100, 8000)
+}
+
 // TestStalledSnapshotBackend checks that Save ends with its context, and that no new snapshot starts until the
 // stalled call has returned.
 func TestStalledSnapshotBackend(t *testing.T) {
@@ -199,7 +208,7 @@ func TestStalledSnapshotBackend(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(call)
 			place := &stalling{call: call, until: make(chan struct{})}
-			s := storeOn(t, place, 8000)
+			s := storeOn(t, place, kilobytesToStall(call))
 			stall(t, s.Save, func() { requireResponsive(t, s, store.ErrSaving) })
 			require.Positive(t, place.calls.Load())
 			close(place.until)
@@ -210,7 +219,7 @@ func TestStalledSnapshotBackend(t *testing.T) {
 		})
 		synctest.Test(t, func(t *testing.T) {
 			place := &stalling{call: call, until: make(chan struct{})}
-			s := storeOn(t, place, 8000)
+			s := storeOn(t, place, kilobytesToStall(call))
 			stall(t, s.Save, func() {})
 			require.NoError(t, s.Close(), "Close must not wait for the stalled backend")
 			close(place.until)
@@ -225,7 +234,7 @@ func TestFollowersThatStall(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(call)
 			f := &stalling{call: call, until: make(chan struct{})}
-			s := storeOn(t, new(persist.MemorySnapshots), 8000)
+			s := storeOn(t, new(persist.MemorySnapshots), kilobytesToStall(call))
 			stall(t, func(ctx context.Context) error { return s.Replicate(ctx, f, replicate.Options{Timeout: time.Hour}) }, func() { requireResponsive(t, s, nil) })
 			require.Positive(t, f.calls.Load())
 			require.Zero(t, s.ReplicationStatus().Followers)

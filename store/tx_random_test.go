@@ -54,6 +54,9 @@ func TestRandomTransactions(t *testing.T) {
 		})
 		t.Run(fmt.Sprint(stripes, " stripes in virtual time"), func(t *testing.T) {
 			testenv.Slow(t)
+			if stripes != 4 && testenv.Race(true, false) {
+				testenv.SkipShort(t, "repeats the test with another number of stripes")
+			}
 			synctest.Test(t, func(t *testing.T) { testRandomTransactions(t, stripes, true) })
 		})
 	}

@@ -255,6 +255,7 @@ func TestKeyDoesNotExpireDuringView(t *testing.T) {
 
 // TestEvictionSkipsReservedKeys reserves the oldest keys of a full cache, which is large enough for batches or not.
 func TestEvictionSkipsReservedKeys(t *testing.T) {
+	testenv.Sequential(t)
 	for _, n := range []int{500, 12000} {
 		inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 			old := numbered("old", n)

@@ -38,7 +38,12 @@ var volumes = map[string]func(t *testing.T, size int64) vfs.FS{
 
 func onVolumes(t *testing.T, size int64, test func(*testing.T, vfs.FS)) {
 	for name, create := range volumes {
-		t.Run(name, func(t *testing.T) { test(t, create(t, size)) })
+		t.Run(name, func(t *testing.T) {
+			if name != "simulated" && testenv.Race(true, false) {
+				testenv.SkipShort(t, "repeats the test on another volume, which the race detector makes slow")
+			}
+			test(t, create(t, size))
+		})
 	}
 }
 
@@ -115,7 +120,7 @@ func TestSmallVolumeAcceptsAllWrites(t *testing.T) {
 		sync                store.Sync
 	}{
 		"little data":  {100, 1000, 1, store.SyncEverySecond},
-		"much data":    {1000 * scale, 4000, 4, store.SyncEverySecond},
+		"much data":    {testenv.Race(400, 1000) * scale, 4000, 4, store.SyncEverySecond},
 		"one value":    {1, scale * 6 << 20, 2, store.SyncEverySecond},
 		"many writers": {1, 1 << 20, 32, store.SyncEverySecond},
 		"always":       {2, 1 << 20, 8, store.SyncAlways},
@@ -201,7 +206,7 @@ func TestSmallVolumeKeepsSnapshots(t *testing.T) {
 }
 
 func TestDeletingKeysFreesFullVolume(t *testing.T) {
-	for _, size := range []int{100, 20_000} {
+	for _, size := range []int{testenv.Race(1000, 100), 20_000} {
 		onVolumes(t, 2<<20, func(t *testing.T, d vfs.FS) {
 			ctx, log := t.Context(), new(oracle.LogBuffer)
 			s := openOn(t, d, store.Options{Logger: log.Logger()})

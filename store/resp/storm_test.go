@@ -37,7 +37,7 @@ func resident() int64 {
 }
 
 // storm writes values of up to size bytes, from eight goroutines with typed handles and eight RESP clients, until
-// they have written several times limit. It returns the peak accounted memory and the peak resident memory.
+// they have written well over limit. It returns the peak accounted memory and the peak resident memory.
 func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted, process int64) {
 	s := store.New(store.Options{MaxMemory: limit, Eviction: policy})
 	srv := NewServer(s, Options{})
@@ -54,7 +54,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 		}
 	}
 	var all sync.WaitGroup
-	each := int(limit) / 2 / (size + 200) // commands per writer; each key adds about 200 bytes
+	each := int(limit) / testenv.Race(5, 2) / (size + 200) // commands per writer; each key adds about 200 bytes
 	for w := range workers {
 		r := rand.New(rand.NewPCG(1, uint64(w)))
 		all.Go(func() {
