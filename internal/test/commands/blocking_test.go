@@ -95,12 +95,12 @@ func TestPushServesWaiterBeforeReturning(t *testing.T) {
 	}
 }
 
-// TestBlockingStress pushes 20,000 elements to several lists while waiters pop them with short timeouts and
+// TestBlockingStress pushes thousands of elements to several lists while waiters pop them with short timeouts and
 // cancellations. It checks that no element is lost or duplicated and that each list preserves each producer's
 // order.
 func TestBlockingStress(t *testing.T) {
 	const producers, consumers, lists = 4, 8, 3
-	total := 20_000
+	total := testenv.Short(20_000, 4000)
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	var log recorder

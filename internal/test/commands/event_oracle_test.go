@@ -32,6 +32,7 @@ func TestEventsMatchValkey(t *testing.T) {
 
 // TestEventsMatchRedis8 is like TestEventsMatchRedis for the commands and options of Redis 8.2 and later.
 func TestEventsMatchRedis8(t *testing.T) {
+	testenv.Sequential(t)
 	paths, err := filepath.Glob("../../command/testdata/*_8.[2468].script")
 	require.NoError(t, err)
 	compareScriptEvents(t, oracle.StartOther(t, "redis-8.8"), paths)

@@ -199,10 +199,12 @@ func TestHitsCoverEveryCommand(t *testing.T) {
 // accessCounts runs line on a fresh fixture and returns the keyspace hits and misses and each key's access
 // frequency.
 func accessCounts(t *testing.T, c *oracle.Client, line string) string {
+	var setup [][]string
 	for _, l := range hitsFixture {
-		doCommand(t, c, l)
+		setup = append(setup, strings.Fields(l))
 	}
-	doCommand(t, c, "CONFIG RESETSTAT")
+	_, err := c.Pipeline(append(setup, []string{"CONFIG", "RESETSTAT"}))
+	require.NoError(t, err)
 	for l := range strings.SplitSeq(line, "; ") {
 		doCommand(t, c, l)
 	}
@@ -212,9 +214,17 @@ func accessCounts(t *testing.T, c *oracle.Client, line string) string {
 			told = append(told, l)
 		}
 	}
-	for k := range strings.FieldsSeq("s n t l l2 set set2 z z2 h p p2 x new") {
-		if v := doCommand(t, c, "OBJECT FREQ "+k); v.Kind == ':' {
-			told = append(told, fmt.Sprintf("%s:%s", k, v.Text))
+
+	keys := strings.Fields("s n t l l2 set set2 z z2 h p p2 x new")
+	var queries [][]string
+	for _, k := range keys {
+		queries = append(queries, []string{"OBJECT", "FREQ", k})
+	}
+	frequencies, err := c.Pipeline(queries)
+	require.NoError(t, err)
+	for i, v := range frequencies {
+		if v.Kind == ':' {
+			told = append(told, fmt.Sprintf("%s:%s", keys[i], v.Text))
 		}
 	}
 	return strings.Join(told, "\n")

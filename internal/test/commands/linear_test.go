@@ -36,7 +36,7 @@ func TestLinearizable(t *testing.T) {
 		{"several keys", severalKeys, false, 300, 15},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range uint64(c.histories) {
+			for seed := range uint64(testenv.Short(c.histories, c.histories/4)) {
 				e := engine.New(engine.Options{})
 				table := command.NewTable(command.Defs())
 				var clients []client

@@ -39,7 +39,7 @@ func TestLinearizableOverTheWire(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			seen := map[string]bool{}
-			for seed := range uint64(testenv.Short(c.histories, c.histories/2)) {
+			for seed := range uint64(testenv.Short(c.histories, c.histories/testenv.Race(5, 2))) {
 				e := engine.New(engine.Options{})
 				srv := server.New(e, nil, server.Options{})
 				history := record(seed, c.lines, c.each, dialAll(t, srv, 6))

@@ -39,7 +39,7 @@ func TestMetamorphic(t *testing.T) {
 	for i := range uint64(4) {
 		all.Go(func() {
 			m := &meta{commandGen: commandGen{Rand: rand.New(rand.NewPCG(seed, i))}, caller: caller{eng: e}, rows: rows, clock: clock}
-			for range testenv.Short(*metaLines, *metaLines/4) {
+			for range testenv.Short(*metaLines, *metaLines/testenv.Race(12, 4)) {
 				m.step()
 			}
 		})

@@ -14,6 +14,7 @@ import (
 
 // TestLagCountsUnreadEntries checks that a reported lag is exact, and that Reside reports one whenever Redis does.
 func TestLagCountsUnreadEntries(t *testing.T) {
+	testenv.Sequential(t)
 	for _, name := range []string{"redis-7.2", "redis-8.8"} {
 		t.Run(name, func(t *testing.T) {
 			own, redis := oracle.NodeAt(t, newSubject(t).addr), oracle.NodeAt(t, oracle.StartOther(t, name))

@@ -150,6 +150,7 @@ func TestRandomStreamCommandsMatchRedis8(t *testing.T) {
 // TestAutoIIDMatchesRedis checks that a retry on Reside is recognized after the first attempt went to Redis, for all
 // sizes that the hash treats differently.
 func TestAutoIIDMatchesRedis(t *testing.T) {
+	testenv.Sequential(t)
 	redis, reside := oracle.NodeAt(t, startByName(t, "redis-8.8")), oracle.NodeAt(t, startByName(t, "reside"))
 	redis.Must("XADD s " + futureMs + "0 f v")
 	redis.Must("XCFGSET s IDMP-MAXSIZE 10000")
@@ -206,6 +207,7 @@ func TestEmptyBlockIsNotWrittenBack(t *testing.T) {
 
 // TestLargeStreamStateSurvivesFullSync sends a stream whose released entries and idempotent IDs span many chunks.
 func TestLargeStreamStateSurvivesFullSync(t *testing.T) {
+	testenv.Sequential(t)
 	primary, replica := oracle.NodeAt(t, startByName(t, "reside")), oracle.NodeAt(t, startByName(t, "reside"))
 	primary.Must("CONFIG SET repl-diskless-sync-delay 0")
 	primary.Must("XADD s " + futureMs + "0 f v")

@@ -278,7 +278,9 @@ func bytesOf(t testing.TB, dir string) (n int64) {
 func TestImportDuringRedisRewrite(t *testing.T) {
 	testenv.Slow(t)
 	dir := t.TempDir()
-	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)
+
+	// Redis completes at most one rewrite for each tick of its timer, whose frequency is hz.
+	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--hz", "100", "--dir", dir)
 	c, rewriter := dial(t, addr), dial(t, addr)
 	for i := range 100 {
 		mustDo(t, c, "SET", fmt.Sprint("key", i), strings.Repeat("v", 1000))
@@ -290,14 +292,14 @@ func TestImportDuringRedisRewrite(t *testing.T) {
 			select {
 			case <-over:
 				return
-			default:
+			case <-time.After(2 * time.Millisecond):
 				_, _ = rewriter.Do("BGREWRITEAOF")
 			}
 		}
 	})
 	defer rewriting.Wait()
 	defer close(over)
-	for range 300 {
+	for range testenv.Short(300, 100) {
 		s := newStore(t)
 		report, err := s.ImportAOF(t.Context(), filepath.Join(dir, "appendonlydir"), store.AOFOptions{})
 		require.NoError(t, err)

@@ -52,6 +52,12 @@ func TestTruncationAtEveryByte(t *testing.T) {
 		s := newStore(t)
 		report, err := s.ImportAOF(t.Context(), writeFiles(t, files), store.AOFOptions{})
 		require.NoError(t, err, "truncated to %d bytes", i)
+
+		// Each comparison starts a server. The short form has the ends of the commands, and a sample of the other bytes.
+		isBoundary := i == len(text) || text[i] == '*' || text[i] == '#'
+		if testing.Short() && !isBoundary && i%5 != 0 {
+			continue
+		}
 		shown, left := loaded(t, files, incr)
 		require.Equal(t, shown, storeContents(t, s), "truncated to %d bytes", i)
 		if report.Cut == nil {

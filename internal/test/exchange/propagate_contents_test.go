@@ -62,10 +62,21 @@ func (a inspector) do(words ...string) oracle.Value {
 
 // each returns one line for each key of the given type in databases 0 to 2. The line ends with the result of say.
 func (a inspector) each(kind string, say func(key string) string) string {
+	const databases = 3
+	var scans [][]string
+	for db := range databases {
+		scans = append(scans, []string{"SELECT", strconv.Itoa(db)}, []string{"SCAN", "0", "COUNT", "100000", "TYPE", kind})
+	}
+	replies, err := a.c.Pipeline(scans)
+	require.NoError(a.t, err)
+
 	var all strings.Builder
-	for db := range 3 {
+	for db := range databases {
+		keys := replies[2*db+1].Elems[1].Elems
+		if len(keys) == 0 {
+			continue
+		}
 		a.do("SELECT", strconv.Itoa(db))
-		keys := a.do("SCAN", "0", "COUNT", "100000", "TYPE", kind).Elems[1].Elems
 		slices.SortFunc(keys, func(a, b oracle.Value) int { return strings.Compare(a.Text, b.Text) })
 		for _, k := range keys {
 			all.WriteString("\n" + strconv.Itoa(db) + " " + strconv.Quote(k.Text) + say(k.Text))

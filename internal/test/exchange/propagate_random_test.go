@@ -31,8 +31,9 @@ func TestRandomHistories(t *testing.T) {
 				s.replicas = newest(replicas)
 			}
 			a.eng = s.eng
-			for range 10 {
-				for range 40 {
+			perComparison := testenv.Short(40, 100)
+			for range 400 / perComparison {
+				for range perComparison {
 					a.transaction(t)
 				}
 				s.compare(t)

@@ -17,7 +17,7 @@ import (
 )
 
 // sizes lists collection sizes around the thresholds at which Redis changes encoding.
-var sizes = []int{1, 2, 127, 128, 129, 511, 512, 513, 5000}
+var sizes = []int{1, 2, 127, 128, 129, 511, 512, 513}
 
 // fill creates keys of all types in several databases, with TTLs and at sizes around all encoding thresholds.
 func fill(t testing.TB, c *oracle.Client) {
@@ -38,7 +38,7 @@ func fill(t testing.TB, c *oracle.Client) {
 		}
 		do(t, c, "FUNCTION", "LOAD", source)
 	}
-	for _, n := range sizes {
+	for _, n := range append(sizes, testenv.Short(5000, 2000)) {
 		list, integers, set := []string{"RPUSH", fmt.Sprint("list", n)}, []string{"SADD", fmt.Sprint("integers", n)}, []string{"SADD", fmt.Sprint("set", n)}
 		zset, hash := []string{"ZADD", fmt.Sprint("zset", n)}, []string{"HSET", fmt.Sprint("hash", n)}
 		for i := range n {

@@ -76,8 +76,8 @@ func appendCommand(b []byte, args []string) []byte {
 	return b
 }
 
-// pipeline sends the commands in one write and returns their replies.
-func (c *Client) pipeline(commands [][]string) (replies []Value, err error) {
+// Pipeline sends the commands in one write and returns their replies.
+func (c *Client) Pipeline(commands [][]string) (replies []Value, err error) {
 	var b []byte
 	for _, args := range commands {
 		b = appendCommand(b, args)

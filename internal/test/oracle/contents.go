@@ -15,7 +15,7 @@ import (
 func Contents(t testing.TB, c *Client) string {
 	t.Helper()
 	pipeline := func(commands ...[]string) []Value {
-		replies, err := c.pipeline(commands)
+		replies, err := c.Pipeline(commands)
 		if err != nil {
 			t.Fatal(err)
 		}
