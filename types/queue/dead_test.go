@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -97,6 +98,7 @@ func TestPermanent(t *testing.T) {
 }
 
 func TestUndecodableJobs(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, New[string](s, "q", Options{}), "text")
@@ -131,7 +133,8 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 		o := Options{MaxAttempts: 1}
 		stopOld := start(t, New[int](s, "q", o), 4, recordValues(new(recorder[int])))
 		q := New[string](s, "q", o)
-		for range 50 {
+		jobs := testenv.Short(50, 10)
+		for range jobs {
 			add(t, q, "text")
 		}
 		pass(10 * time.Minute)
@@ -139,12 +142,13 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 		start(t, q, 1, recordValues(&got))
 		require.NoError(t, stopOld())
 		pass(time.Minute)
-		require.Len(t, got.take(), 50)
+		require.Len(t, got.take(), jobs)
 		requireNoKeys(t, s)
 	})
 }
 
 func TestDecodeErrorNamesJobAndField(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
 		q := New[struct{ To string }](s, "q", Options{MaxAttempts: 2})

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -30,6 +31,7 @@ func defaultLogOf(t *testing.T, o Options, handle func(context.Context, Job[stri
 }
 
 func TestDefaultLogHasDeadLetter(t *testing.T) {
+	testenv.Sequential(t)
 	fail := func(context.Context, Job[string]) error { return errors.New("no such mailbox") }
 	log := defaultLogOf(t, Options{MaxAttempts: 6}, fail)
 	require.Equal(t, 1, log.Count("job failed"), "only the fifth attempt must be logged")
@@ -40,6 +42,7 @@ func TestDefaultLogHasDeadLetter(t *testing.T) {
 }
 
 func TestDefaultLogHasHungJob(t *testing.T) {
+	testenv.Sequential(t)
 	for name, c := range map[string]struct {
 		timeout, duration time.Duration
 		warnings          int

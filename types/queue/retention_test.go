@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -23,17 +24,17 @@ func TestMaxDeadKeepsNewest(t *testing.T) {
 			add(t, unlimited, i)
 		}
 		stop := start(t, unlimited, 8, bury)
-		pass(time.Hour)
+		pass(5 * sweepInterval)
 		require.NoError(t, stop())
 		requireStats(t, unlimited, Stats{Dead: 600})
 
 		q := New[int](s, "q", Options{MaxDead: 2})
 		start(t, q, 1, bury)
 		requireStats(t, q, Stats{Dead: 2})
-		addWith(t, q, 600, JobOptions{Delay: time.Hour}) // it is added first, and fails last
+		addWith(t, q, 600, JobOptions{Delay: 5 * sweepInterval}) // it is added first, and fails last
 		add(t, q, 601)
 		add(t, q, 602)
-		pass(time.Hour)
+		pass(5 * sweepInterval)
 		dead := deadLetters(t, q)
 		require.Len(t, dead, 2)
 		require.Equal(t, []int{600, 602}, []int{dead[0].Value, dead[1].Value})
@@ -42,23 +43,25 @@ func TestMaxDeadKeepsNewest(t *testing.T) {
 
 func TestMaxDeadAgeCountsFromFailure(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		q := New[int](s, "q", Options{MaxDeadAge: time.Hour})
-		for i := range 600 { // the first half fails half an hour after the second
-			addWith(t, q, i, JobOptions{Delay: time.Duration(1-i/300) * time.Hour / 2, Timeout: time.Hour})
+		const age = 10 * sweepInterval
+		q := New[int](s, "q", Options{MaxDeadAge: age})
+		for i := range 600 { // the first half fails half of that age after the second
+			addWith(t, q, i, JobOptions{Delay: time.Duration(1-i/300) * age / 2, Timeout: time.Hour})
 		}
 		start(t, q, 8, bury)
-		pass(time.Hour - time.Second)
+		pass(age - time.Second)
 		requireStats(t, q, Stats{Dead: 600})
 		pass(sweepInterval)
 		requireStats(t, q, Stats{Dead: 300})
 		require.Zero(t, deadLetters(t, q)[0].Value)
-		pass(time.Hour / 2)
+		pass(age / 2)
 		requireNoKeys(t, s)
 	})
 }
 
 // TestErrorsDoNotOverfillStore lets a backlog fail with messages that are much larger than the jobs.
 func TestErrorsDoNotOverfillStore(t *testing.T) {
+	testenv.Sequential(t)
 	const limit, jobs = 1 << 18, 1000
 	long := errors.New(strings.Repeat("café \"noir\"\n", 100))
 	for _, failure := range []error{long, Permanent(long)} {
@@ -96,6 +99,7 @@ func buryInReverse(t *testing.T, q *Queue[int], n int) {
 }
 
 func TestMaxDeadGoesByTimeOfFailure(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxDead: 300})
 		buryInReverse(t, q, 700)
@@ -106,6 +110,7 @@ func TestMaxDeadGoesByTimeOfFailure(t *testing.T) {
 }
 
 func TestDeadCanBeginWithLatestFailure(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		buryInReverse(t, q, 300)

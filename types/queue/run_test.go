@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
@@ -247,7 +248,7 @@ func TestShutdownTimeoutIsTheCause(t *testing.T) {
 		for i := range workers {
 			add(t, q, i)
 		}
-		for range 5 {
+		for range testenv.Short(5, 2) {
 			var causes recorder[error]
 			require.ErrorIs(t, start(t, q, workers, recordCause(&causes))(), ErrShutdownTimeout)
 			require.Equal(t, []error{ErrShutdownTimeout}, slices.Compact(causes.take()))

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/marshal"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 )
@@ -20,10 +21,10 @@ func TestTimeoutCancelsHandler(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{Timeout: time.Minute, MaxAttempts: 1})
 		add(t, q, 1)
-		addWith(t, q, 2, JobOptions{Timeout: time.Hour})
+		addWith(t, q, 2, JobOptions{Timeout: 5 * time.Minute})
 		var causes recorder[error]
 		start(t, q, 2, recordCause(&causes))
-		for _, wait := range []time.Duration{time.Minute, time.Hour - time.Minute} {
+		for _, wait := range []time.Duration{time.Minute, 4 * time.Minute} {
 			pass(wait - time.Millisecond)
 			require.Empty(t, causes.take())
 			pass(time.Millisecond)
@@ -79,9 +80,9 @@ func TestSnoozeDoesNotCountAttempt(t *testing.T) {
 		var attempts recorder[int]
 		start(t, q, 1, func(_ context.Context, job Job[int]) error {
 			attempts.add(job.Attempt)
-			return fmt.Errorf("busy: %w", Snooze(time.Hour))
+			return fmt.Errorf("busy: %w", Snooze(time.Minute))
 		})
-		pass(3*time.Hour - time.Millisecond)
+		pass(3*time.Minute - time.Millisecond)
 		require.Equal(t, []int{1, 1, 1}, attempts.take())
 		require.Zero(t, q.Counts())
 	})
@@ -98,7 +99,9 @@ func TestPanicInBackoffFailsAttempt(t *testing.T) {
 
 // TestCrashingJobDiesAlone has a job that kills its process each time, while other jobs are running.
 func TestCrashingJobDiesAlone(t *testing.T) {
-	for _, attempts := range []int{2, 3, 20} {
+	// An idle pool polls, so virtual time is not free. The wait exceeds the backoff after the last attempt.
+	maxAttempts, wait := testenv.Short(20, 6), testenv.Short(2*time.Hour, 15*time.Minute)
+	for _, attempts := range []int{2, 3, maxAttempts} {
 		bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 			o := Options{MaxAttempts: attempts, OnError: func(error) {}}
 			for i := range 8 {
@@ -117,7 +120,7 @@ func TestCrashingJobDiesAlone(t *testing.T) {
 				select {
 				case <-crashed:
 					s = crash(t, s, 10*time.Hour) // by then, all retries are due together
-				case <-time.After(2 * time.Hour):
+				case <-time.After(wait):
 					requireStats(t, q, Stats{Dead: 1})
 					require.Zero(t, deadLetters(t, q)[0].Value)
 					return
