@@ -2,10 +2,13 @@ package psync_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -23,7 +26,13 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// Most parallel tests wait for Redis's replication cron, so by default more of them run than there are processors.
+	if err := flag.Set("test.parallel", strconv.Itoa(max(6, runtime.GOMAXPROCS(0)))); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // liveCopy is a store that follows a server, with a client for each.
 type liveCopy struct {
@@ -186,6 +195,7 @@ var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 st
 // script, for both the initial snapshot and the stream.
 func TestCopyOfEveryCommand(t *testing.T) {
 	testenv.Slow(t)
+	testenv.Sequential(t)
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -39,7 +40,7 @@ func TestCleanRestartNeedsNoFullSync(t *testing.T) {
 			require.Equal(t, "2 full, 1 partial", syncs(p.Node))
 
 			p.Must("SAVE")
-			p.Must("SET last", strings.Repeat("v", 8<<20)) // still in transit at shutdown
+			p.Must("SET last", strings.Repeat("v", testenv.Race(1<<20, 8<<20))) // still in transit at shutdown
 			p.stop(t)
 			link.Route("")
 			open(first, "").stop(t)

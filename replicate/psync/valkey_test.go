@@ -33,6 +33,9 @@ func TestCommandsOfNewerServers(t *testing.T) {
 		"valkey-8.1": conditional, "valkey-9.1": conditional + several + fields + valkeyFields,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "valkey-9.1" && testenv.Race(true, false) {
+				testenv.SkipShort(t, "has only commands that Valkey 9.1 also gets")
+			}
 			t.Parallel()
 			p := startOther(t, name)
 			r := replicaOf(t, p)
