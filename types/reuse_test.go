@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -19,11 +20,13 @@ func TestSetOfStructDoesNotAllocate(t *testing.T) {
 }
 
 func TestEmptiedListIsReusedWithoutItsState(t *testing.T) {
-	ctx, s := t.Context(), store.New(store.Options{})
+	// The fast path declines in a stripe without keys. With many keys, the list could be the first to overflow a segment
+	// of the hash table, and each push would then allocate a new view for lock-free reads.
+	var o store.Options
+	bridge.OptionsOf(&o).Stripes = 1
+	ctx, s := t.Context(), store.New(o)
 	defer func() { require.NoError(t, s.Close()) }()
-	for i := range 2000 { // the fast path declines in a stripe without keys
-		require.NoError(t, types.NewString[int](s, strconv.Itoa(i)).Set(ctx, 1))
-	}
+	require.NoError(t, types.NewString[int](s, "other").Set(ctx, 1))
 	memory, l := s.Stats().Memory, types.NewList[int](s, "queue")
 	push := func(l types.List[int]) {
 		n, err := l.PushBack(ctx, 1)
