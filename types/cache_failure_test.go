@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -104,6 +105,7 @@ func TestCacheLogsDroppedInvalidations(t *testing.T) {
 }
 
 func TestCacheRemovesExpiredEntriesBeforeEvicting(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 20_000 // several shards, spans and policies
 	for _, o := range []intOptions{{MaxEntries: n}, {MaxWeight: n, Weigh: weighValue}} {
 		withCache(t, o, func(t *testing.T, c *intCache) {

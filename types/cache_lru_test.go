@@ -70,6 +70,7 @@ func (m *lruModel) evict(maxEntries, maxWeight int) {
 }
 
 func TestCacheLRUMatchesModel(t *testing.T) {
+	testenv.Sequential(t)
 	const loadedWeight = 2
 	ctx := t.Context()
 	maxEntries := 600 // enough for two shards

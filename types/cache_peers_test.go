@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -60,6 +61,7 @@ func TestCacheInvalidatesPeers(t *testing.T) {
 }
 
 func TestCacheClearsItselfAfterOverflow(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s, resume := t.Context(), newStore(t), make(chan struct{})
 		sender := cacheOn(t, s, intOptions{InvalidationTopic: "users"})

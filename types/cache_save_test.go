@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -45,6 +46,7 @@ func restoreInto[K comparable, V any](t *testing.T, c *types.Cache[K, V], file [
 func cachedKeys(c *intCache) int { return len(maps.Collect(c.All())) }
 
 func TestCacheRestoresValues(t *testing.T) {
+	testenv.Sequential(t)
 	s, o := newStore(t), compositeOptions{}
 	old, c := cacheOn(t, s, o), cacheOn(t, s, o)
 	for i := range 3000 { // several blocks

@@ -95,6 +95,7 @@ func TestCacheIsIndependentOfKeyspace(t *testing.T) {
 
 // TestCacheMatchesMapModel applies random operations to a cache and to a map with expiration times.
 func TestCacheMatchesMapModel(t *testing.T) {
+	testenv.Sequential(t)
 	withCache(t, intOptions{TTL: time.Minute}, func(t *testing.T, c *intCache) {
 		ctx, r, values, ends := t.Context(), rand.New(rand.NewPCG(1, 2)), map[int]int{}, map[int]time.Time{}
 		for i := range 50_000 {

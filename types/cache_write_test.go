@@ -1,6 +1,7 @@
 package types_test
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -141,15 +142,18 @@ func TestCacheResize(t *testing.T) {
 	for _, limit := range []int{large, 1000, 1, 5000, 0} {
 		before := c.Stats().Entries
 		require.NoError(t, c.Resize(limit, 0))
+
+		// The short form has just enough writes to exceed the current limit, or the first one if there is none.
+		writes := testenv.Short(2*large, min(2*cmp.Or(limit, large)+1000, large+large/4))
 		want := int64(limit)
 		if limit == 0 {
-			want = before + 2*large
+			want = before + int64(writes)
 		}
 		require.Equal(t, min(before, want), c.Stats().Entries)
 		var all sync.WaitGroup
 		for g := range 4 {
 			all.Go(func() {
-				for k := range large / 2 {
+				for k := range writes / 4 {
 					_ = c.Set(t.Context(), (limit*large+k)*4+g, 0, 0)
 				}
 			})
@@ -227,16 +231,17 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 				release(v)
 			},
 		})
+		calls := testenv.Short(2000, 800)
 		var all sync.WaitGroup
 		for range 8 {
 			all.Go(func() {
-				for range 2000 {
+				for range calls {
 					time.Sleep(time.Duration(r.IntN(2000)) * time.Microsecond)
 					randomCacheCall(t.Context(), r, c, create, release)
 				}
 			})
 		}
-		time.Sleep(4 * time.Second)
+		time.Sleep(time.Duration(calls) * 2 * time.Millisecond)
 		require.NoError(t, c.Close())
 		all.Wait()
 		time.Sleep(time.Second)

@@ -139,6 +139,7 @@ func documentOf(size int) map[string]int {
 }
 
 func TestDocumentSetDoesNotCopyLargeDocument(t *testing.T) {
+	testenv.Sequential(t)
 	const size, calls = 1 << 20, 200
 	s := newStore(t)
 	require.NoError(t, types.NewDocument[map[string]int](s, "k").Set(t.Context(), documentOf(size)))

@@ -97,6 +97,7 @@ func TestListIteratorsEndEarly(t *testing.T) {
 // TestLoopsDoNotCopyForSmallWrites checks that a loop that ends early stays cheap beside the usual writes of a queue
 // and of a leaderboard.
 func TestLoopsDoNotCopyForSmallWrites(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 100_000
 	s, ctx := newStore(t), t.Context()
 	l := newList(t, s, "l", upTo(n)...)
@@ -171,6 +172,7 @@ func openLoops[E any](t *testing.T, n int, all iter.Seq2[E, error]) (finish func
 
 // TestLoopsKeepTheValueThatLeavesItsKey checks that the writer copies nothing, and that the loops do not notice it.
 func TestLoopsKeepTheValueThatLeavesItsKey(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 10_000
 	ctx := t.Context()
 	ignore := func(_ any, err error) error { return err }
@@ -230,6 +232,7 @@ func TestLoopsKeepTheValueThatLeavesItsKey(t *testing.T) {
 
 // TestLoopsShareWhatWritersSave empties a list beside loops, which must still yield it, but not from a copy each.
 func TestLoopsShareWhatWritersSave(t *testing.T) {
+	testenv.Sequential(t)
 	const n, size, loops = 2000, 500, 16
 	s, ctx := newStore(t), t.Context()
 	elements := make([]string, n)

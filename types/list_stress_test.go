@@ -76,7 +76,7 @@ func (c *consumerPool) produce(l types.List[int], p, n int, tokens chan struct{}
 // pops and moves, timeouts of up to 2 ms, and cancellations that race with pushes.
 func TestListWaitsLoseNothing(t *testing.T) {
 	const producers = 3
-	each := 20_000 / producers
+	each := testenv.Short(20_000, 4500) / producers
 	s := newStore(t)
 	var lists [producers]types.List[int]
 	for i, name := range []string{"a", "b", "c"} {

@@ -69,6 +69,7 @@ func countConverted(t *testing.T, h types.Hash[string, int], n, offset int) (con
 }
 
 func TestInterruptedConversionReportsItsWork(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 2000
 	for step, isPartial := range map[int]bool{1: false, n: false, n + 600: true, n + 1500: true} {
 		s := newStore(t)
@@ -162,6 +163,7 @@ func TestMergedFieldsKeepTheLongerTTL(t *testing.T) {
 }
 
 func TestConversionBatchesAreBoundedInBytes(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t)
 	for i := range 20 {
 		_, err := types.NewHash[string, []byte](s, "k").Set(t.Context(), "0"+strconv.Itoa(i+1), make([]byte, 1<<20))

@@ -61,6 +61,7 @@ func TestZSetIterators(t *testing.T) {
 // TestZSetIteratorsWithWrites modifies the set in the loop body. Members whose score is unchanged must be yielded
 // exactly once, in order.
 func TestZSetIteratorsWithWrites(t *testing.T) {
+	testenv.Sequential(t)
 	s, ctx := newStore(t), t.Context()
 	for _, walk := range []func(types.ZSet[string], context.Context) iter.Seq2[scored, error]{types.ZSet[string].All, types.ZSet[string].Backward} {
 		z, list := tied(t, s, 1000)
@@ -147,6 +148,7 @@ func TestZSetIterationInATransaction(t *testing.T) {
 
 // TestZSetLoopForgetsRemovedMembers checks that members that come and go do not make a waiting loop grow.
 func TestZSetLoopForgetsRemovedMembers(t *testing.T) {
+	testenv.Sequential(t)
 	const visitors, size = 2000, 4 << 10
 	s, ctx := newStore(t), t.Context()
 	z, members := tied(t, s, 300)
@@ -194,6 +196,7 @@ func incrAll(t *testing.T, z types.ZSet[string], members []scored, by float64) {
 }
 
 func TestZSetWriteCostIsIndependentOfLoops(t *testing.T) {
+	testenv.Sequential(t)
 	cost := func(loops int, staggered bool) int64 {
 		z, members := tied(t, newStore(t), 2000)
 		for i := range loops {
@@ -217,6 +220,7 @@ func TestZSetWriteCostIsIndependentOfLoops(t *testing.T) {
 
 // TestZSetLoopsRetainBoundedMemory rescores the same members again and again beside a stalled loop.
 func TestZSetLoopsRetainBoundedMemory(t *testing.T) {
+	testenv.Sequential(t)
 	const n, rounds, perMember = 500, 100, 1000
 	for _, overlapping := range []int{0, 1, 3} { // the number of other loops, of which each round replaces the oldest
 		z, members := tied(t, newStore(t), n)
@@ -240,6 +244,7 @@ func TestZSetLoopsRetainBoundedMemory(t *testing.T) {
 }
 
 func TestZSetLoopsFreeSavedScores(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 10_000
 	for _, overlap := range []bool{false, true} {
 		z, members := tied(t, newStore(t), n)
@@ -327,6 +332,7 @@ func (l *modelLoop) read(t *testing.T, n int) bool {
 
 // TestZSetLoopsMatchModel runs loops that begin at different moments beside random writes and rollbacks.
 func TestZSetLoopsMatchModel(t *testing.T) {
+	testenv.Sequential(t)
 	const n, steps, maxLoops = 500, 6000, 8
 	s, ctx, r := newStore(t), t.Context(), testenv.Rand(t, 0)
 	keys := []string{"z", "other"} // the first one has the set
@@ -448,7 +454,8 @@ func TestZSetLoopsMatchModel(t *testing.T) {
 // TestZSetLoopsRunConcurrently begins and ends loops beside a writer, and beside batches that are large enough to be read
 // without the stripe's lock.
 func TestZSetLoopsRunConcurrently(t *testing.T) {
-	const n, size, readers, rounds = 200, 20 << 10, 4, 12
+	const n, size, readers = 200, 20 << 10, 4
+	rounds := testenv.Short(12, 4)
 	s, ctx := newStore(t), t.Context()
 	members := make([]scored, n)
 	for i := range members {

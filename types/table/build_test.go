@@ -259,6 +259,7 @@ func TestDropIndex(t *testing.T) {
 }
 
 func TestManyIndexesOverTime(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	fill(t, open(t, s), 3)
 	// From 128 on, a section has two bytes.

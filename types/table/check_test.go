@@ -60,6 +60,7 @@ func countingEmail(calls *atomic.Int64, duration time.Duration) *table.Index[str
 }
 
 func TestOpenChecksEveryEntryOfASmallTable(t *testing.T) {
+	testenv.Sequential(t)
 	for _, key := range []int64{17, 500, 984} {
 		s := newStore(t, store.Options{})
 		fillWithCapital(t, s, 1000, key)
@@ -73,6 +74,7 @@ func TestOpenChecksEveryEntryOfASmallTable(t *testing.T) {
 }
 
 func TestOpenChecksLargeRecordsOnce(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		const n = 400
 		u := open(t, s, byEmail)
@@ -91,6 +93,7 @@ func TestOpenChecksLargeRecordsOnce(t *testing.T) {
 }
 
 func TestChangedFunctionOfALargeTableDisablesItsIndex(t *testing.T) {
+	testenv.Sequential(t)
 	log := new(logBuffer)
 	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, func(t *testing.T, s *store.Store) {
 		ctx := t.Context()
@@ -175,6 +178,7 @@ func TestCheckFindsEveryChangedFunction(t *testing.T) {
 }
 
 func TestLargeTableIsCheckedOncePerBuild(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		fill(t, open(t, s, byEmail), largeTable)
 		require.Greater(t, countChecked(t, s), int64(largeTable))
@@ -190,6 +194,7 @@ func TestLargeTableIsCheckedOncePerBuild(t *testing.T) {
 }
 
 func TestInterruptedCheckResumes(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s, err := store.Open(dir, store.Options{})
@@ -212,6 +217,7 @@ func TestInterruptedCheckResumes(t *testing.T) {
 }
 
 func TestShortRunsFindAChangedFunction(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		run := func(f func(*store.Store)) {
@@ -269,6 +275,7 @@ func TestReplicaChecksFunctions(t *testing.T) {
 }
 
 func TestCheckPassesRecordsWithoutEntries(t *testing.T) {
+	testenv.Sequential(t)
 	for _, n := range []int64{900, largeTable} {
 		bubble(t, store.Options{Logger: discardLogger}, func(t *testing.T, s *store.Store) {
 			ctx := t.Context()

@@ -37,6 +37,7 @@ func times(n int, last int64) map[int64]int {
 }
 
 func TestRangeOmitsRecordsThatItHasMoved(t *testing.T) {
+	testenv.Sequential(t)
 	const n = 600
 	ctx := t.Context()
 	s := newStore(t, store.Options{})

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/table/storage"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -187,6 +188,7 @@ func TestMigrateCopiesWritesDuringTheCopy(t *testing.T) {
 }
 
 func TestMigrateEndsIfTheSourceKeepsChanging(t *testing.T) {
+	testenv.Sequential(t)
 	ctx := t.Context()
 	for name, keyOf := range map[string]func(int64) int64{
 		"replacements": func(int64) int64 { return 1 },

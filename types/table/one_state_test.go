@@ -16,6 +16,7 @@ import (
 // TestResultsAreOneState moves a record from one end of the order to the other while a query runs. The filter is the
 // other writer, so that this happens between all steps.
 func TestResultsAreOneState(t *testing.T) {
+	testenv.Sequential(t)
 	type task struct {
 		ID, Due int
 		Note    string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -77,6 +78,7 @@ func TestOptionalIndexOmitsRecords(t *testing.T) {
 }
 
 func TestPagesCoverTheRangeOnce(t *testing.T) {
+	testenv.Sequential(t)
 	u := open(t, newStore(t, store.Options{}), byTeam)
 	fill(t, u, 3000)
 	for _, q := range []table.Range[TeamName]{byTeam.Prefix("t1").Limit(250), byTeam.Reverse().Limit(1500), byTeam.Prefix("t2")} {

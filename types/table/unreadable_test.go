@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -121,6 +122,7 @@ func TestFilterPassesABadRecord(t *testing.T) {
 }
 
 func TestIndexWorksBesideABadRecord(t *testing.T) {
+	testenv.Sequential(t)
 	for _, padding := range []int{0, 5 << 20} { // the second is larger than a batch
 		ctx := t.Context()
 		s := newStore(t, store.Options{})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -198,6 +199,7 @@ func TestTransactionsRollBack(t *testing.T) {
 }
 
 func TestFullStoreKeepsTablesAndAllowsRemovals(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{MaxMemory: 1 << 20, Eviction: store.AllKeysLRU})
 	u := open(t, s, byEmail, byTeam)
 	n := int64(0)
