@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/queue"
@@ -80,6 +81,7 @@ func press(t *testing.T, h http.Handler, query, button string) string {
 }
 
 func TestActions(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		var log strings.Builder

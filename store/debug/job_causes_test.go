@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/queue"
 )
@@ -74,6 +75,7 @@ var distinctCauses = []string{
 }
 
 func TestErrorsAreGroupedByCause(t *testing.T) {
+	testenv.Sequential(t)
 	const variants = 16
 	for _, frequent := range distinctCauses {
 		counts := causeCounts{}

@@ -282,6 +282,7 @@ func TestMemoryOfSmallStoreIsExact(t *testing.T) {
 }
 
 func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	n := testenv.Long(1_000_000, 3*sampleSize)
 	for i, id := range numbered("", n) {
@@ -305,6 +306,7 @@ func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
 }
 
 func TestMemoryIncludesBigKeysAmongManyCollections(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	for _, key := range numbered("small:", 3*sampleSize) {
 		must(types.NewSet[string](s, key).Add(ctx, "1"))

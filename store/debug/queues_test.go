@@ -106,6 +106,7 @@ func TestQueuePagesShowEachState(t *testing.T) {
 var causeLink = regexp.MustCompile(`href="([^"]*cause=[^"]*)"`)
 
 func TestDeadLettersAreGroupedPagedAndSearched(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	h, q := newHandler(t, s, showAll), queue.New[int](s, "q", queue.Options{})
 	var ids []string
@@ -380,6 +381,7 @@ func TestFindsQueuesOfOtherProcesses(t *testing.T) {
 }
 
 func TestListOfQueuesIsBounded(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	h := newHandler(t, s, showAll)
 	for _, name := range numbered("old", maxRows+1) {
@@ -420,6 +422,7 @@ func TestScanIsIncrementalAndRests(t *testing.T) {
 }
 
 func TestFailingJobsAreAProblem(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, store.Options{})
 		h := newHandler(t, s, Options{})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
@@ -55,6 +56,7 @@ func TestFindsQueueWithOnlySchedules(t *testing.T) {
 }
 
 func TestQueuesWithOnlySchedulesDoNotDisplaceOthers(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	h := newHandler(t, s, showAll)
 	for _, name := range numbered("idle", 3*maxRows) {

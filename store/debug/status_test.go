@@ -15,12 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 func TestPlots(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, store.Options{})
 		h := newHandler(t, s, Options{})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/table/tagged"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -75,6 +76,7 @@ func follow(t *testing.T, h http.Handler, query, body string) string {
 }
 
 func TestTablesAndTheirRecords(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	addCustomers(t, s, 120)
 	h := newHandler(t, s, showAll)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/table/untyped"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types/table"
 )
@@ -61,6 +62,7 @@ func (r removalTest) requireRefuses(t *testing.T, reason string) (page string) {
 }
 
 func TestUndoSurvivesOtherActions(t *testing.T) {
+	testenv.Sequential(t)
 	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
 		other := customerLink(t, r.h, "2")
 		for range maxOutcomes {

@@ -48,6 +48,7 @@ func shortReads(b []byte, r *rand.Rand) io.Reader {
 // TestFileReaders checks that every file format reproduces a store with values of mixed sizes, however the reads
 // are split.
 func TestFileReaders(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, r, dir := t.Context(), newRand(t), t.TempDir()
 	w, o := newWorkload(r), options(t)
 	o.Durability.GrowthPercent = -1 // keep the whole log
@@ -105,6 +106,7 @@ func TestFileReaders(t *testing.T) {
 // TestAOFReader uses mixed value sizes so that the reader's buffer ends at random offsets within commands.
 // Append-only files are read with ReadAt, which has no short reads.
 func TestAOFReader(t *testing.T) {
+	testenv.Sequential(t)
 	w, reference := newWorkload(newRand(t)), newStore(t)
 	var file bytes.Buffer
 	w.addWrites(200)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -25,6 +26,7 @@ const writerDirEnv = "RESIDE_TEST_WRITER_DIR"
 // TestFilesOfKilledProcess checks the data directory, backup and RDB file of a killed process. With -exchange, it also
 // checks those that earlier runs on other platforms have left.
 func TestFilesOfKilledProcess(t *testing.T) {
+	testenv.Sequential(t)
 	if dir := os.Getenv(writerDirEnv); dir != "" {
 		writeAndWait(t, dir)
 		return

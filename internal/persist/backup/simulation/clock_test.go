@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/persist/vfs"
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -88,6 +89,7 @@ func TestTimeThatTheClockShowedTwiceIsRefused(t *testing.T) {
 }
 
 func TestTimesAndRetentionWorkAfterClockIsCorrected(t *testing.T) {
+	testenv.Sequential(t)
 	for _, offset := range []time.Duration{-50 * 365 * day, -3 * day, 3 * day, 365 * day} {
 		for _, everyDay := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%v/%v", offset, everyDay), func(t *testing.T) {
@@ -209,6 +211,7 @@ func TestRepeatedJumpsKeepWindow(t *testing.T) {
 }
 
 func TestRetentionWorksIfEachRunStartsWithoutTime(t *testing.T) {
+	testenv.Sequential(t)
 	for _, pause := range []time.Duration{day, 30 * day} {
 		synctest.Test(t, func(t *testing.T) {
 			c, disk := newCloud(), vfstest.NewMem()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -88,6 +89,7 @@ func TestMomentBeforeRestoreCanBeOpened(t *testing.T) {
 }
 
 func TestCorruptionIsNeverRestored(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		original, _ := counted(t, 3)
 		reset := original.names("log/")[1] // a restore does not need it, because it has no records

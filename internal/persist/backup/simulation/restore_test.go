@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/persist/vfs/vfstest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/bucket"
 	"github.com/residedb/reside/store"
@@ -173,6 +174,7 @@ func TestRestoreReportsProgress(t *testing.T) {
 }
 
 func TestRestoreHoldsDataOnce(t *testing.T) {
+	testenv.Sequential(t)
 	live := func() uint64 { // at the last garbage collection
 		sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		metrics.Read(sample)

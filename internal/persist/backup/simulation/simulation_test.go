@@ -39,7 +39,7 @@ var runs = flag.Int("runs", 0, "the number of runs of TestSimulation")
 func TestSimulation(t *testing.T) {
 	n := *runs
 	if n == 0 {
-		n = testenv.Long(400, testenv.Short(12, 2))
+		n = testenv.Long(400, testenv.Short(12, testenv.Race(1, 2)))
 	}
 	total := map[string]int{}
 	for run := range n {
