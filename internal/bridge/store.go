@@ -29,6 +29,7 @@ type StoreRef struct{ shared *parts }
 type parts struct {
 	engine      *engine.Engine
 	backlog     replicate.Backlog
+	start       int64     // the engine's position when the store was created
 	persistence io.Closer // a *persistence, or nil if the store is in memory only
 
 	mu          sync.Mutex
@@ -55,7 +56,7 @@ func (r *replication) close() {
 
 // NewStoreRef returns a StoreRef for a store in memory.
 func NewStoreRef(e *engine.Engine, backlog replicate.Backlog) StoreRef {
-	return StoreRef{&parts{engine: e, backlog: backlog}}
+	return StoreRef{&parts{engine: e, backlog: backlog, start: e.Position()}}
 }
 
 func (r StoreRef) parts() *parts { return r.shared } //nolint:unused // it makes store.Store implement Store
@@ -114,7 +115,8 @@ func Replication(s Store) *repl.Node { return replicationOf(s).node }
 // Feed returns the source of the records for the store's followers.
 func Feed(s Store) *changefeed.Feed { return replicationOf(s).feed }
 
-// replicationOf returns the replication state of s. The first call creates it.
+// replicationOf returns the replication state of s. The first call creates it. The caller may be in a transaction, so it
+// must lock no stripe of an open engine.
 func replicationOf(s Store) *replication {
 	p := s.parts()
 	p.mu.Lock()
@@ -130,7 +132,7 @@ func replicationOf(s Store) *replication {
 		history = m.History()
 	}
 	r := &replication{feed: changefeed.New(p.engine, history, p.backlog), node: repl.Of(p.engine, m)}
-	r.node.Sink = changefeed.NewSink(p.engine, m, r.feed, known)
+	r.node.Sink = changefeed.NewSink(p.engine, m, r.feed, p.start, known)
 	if p.closed {
 		r.close()
 	}

@@ -24,7 +24,7 @@ func TestEveryOptionReachesServer(t *testing.T) {
 		Unprotected: true, RedisVersion: "7.0", ReplicaOf: "a:1", PrimaryUser: "u", PrimaryPassword: "p",
 		PrimaryTLS: new(tls.Config), ConfigFile: "f", Cluster: new(Cluster),
 	})
-	exported := all.NumField() - 1 // the last field is optionsRef
+	exported := all.NumField() - 1                                             // the last field is optionsRef
 	require.Equal(t, exported, reflect.TypeFor[server.Options]().NumField()-2) // Handles and Replication come from the store
 	for i := range exported {
 		name := all.Type().Field(i).Name

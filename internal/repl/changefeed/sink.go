@@ -28,9 +28,10 @@ type Sink struct {
 	position int64
 }
 
-// NewSink returns a Sink, which applies a primary's snapshots and records to the follower engine e. known is true
-// if the data in e belongs to the history ID of f, so that a stream can resume without a snapshot.
-func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
+// NewSink returns a Sink, which applies a primary's snapshots and records to the follower engine e, whose data is at the
+// given position. known is true if that data belongs to the history ID of f, so that a stream can resume without a
+// snapshot.
+func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, position int64, known bool) *Sink {
 	return &Sink{
 		eng:       e,
 		manager:   m,
@@ -39,7 +40,7 @@ func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
 		contended: make(chan struct{}),
 		sem:       make(chan struct{}, 1),
 		known:     known,
-		position:  e.Position(),
+		position:  position,
 	}
 }
 
