@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/redis/rueidis v1.0.80
-	github.com/residedb/reside v0.0.0-20270108191517-eff565770c47
+	github.com/residedb/reside v0.0.0-20270109011105-4ee777d4c42c
 	github.com/stretchr/testify v1.12.1
 )
 
