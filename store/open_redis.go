@@ -18,18 +18,28 @@ import (
 // This file imports the data files of a Redis server into a new store, and keeps one from starting empty beside them.
 
 // An ImportSource names the data that [Open] imports into a new store; see Durability.ImportFrom. The zero value names
-// none.
+// none. Sources can be compared with ==.
 type ImportSource struct {
 	path string
 	// The importer needs all commands. As a field, it is linked only into programs that call RedisData.
-	load func(s *Store, ctx context.Context, path string, progress func(Progress)) error
+	importer interface {
+		load(ctx context.Context, s *Store, path string, progress func(Progress)) error
+	}
 }
 
 // RedisData returns the source for the data of a stopped Redis server: an RDB file such as "dump.rdb", or an AOF such
-// as "appendonlydir". A relative path starts at the store's directory. An empty path imports nothing.
-func RedisData(path string) ImportSource { return ImportSource{path, (*Store).replaceWithFile} }
+// as "appendonlydir". A relative path starts at the store's directory. For an empty path it returns the zero value.
+func RedisData(path string) ImportSource {
+	if path == "" {
+		return ImportSource{}
+	}
+	return ImportSource{path, redisImporter{}}
+}
 
-func (src ImportSource) isSet() bool { return src.path != "" }
+// String returns the path of the data.
+func (src ImportSource) String() string { return src.path }
+
+func (src ImportSource) isSet() bool { return src.importer != nil }
 
 // usesRedisFiles reports whether Open must look for Redis's files. A custom backend may use them itself.
 func (o *Options) usesRedisFiles() bool {
@@ -44,7 +54,7 @@ func checkBeforeCreate(dir string, o *Options) error {
 	}
 	d := &o.Durability
 	if !d.ImportFrom.isSet() {
-		return rejectRedisFiles(dir)
+		return rejectRedisFiles(dir, o)
 	}
 	if d.Backup.To != nil {
 		return nil // the file is not needed if the backup has data
@@ -63,9 +73,9 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 	}
 	d := &o.Durability
 	if !d.ImportFrom.isSet() {
-		return rejectRedisFiles(dir)
+		return rejectRedisFiles(dir, o)
 	}
-	if err := d.ImportFrom.load(s, ctx, d.ImportFrom.pathIn(dir), d.Progress); err != nil {
+	if err := d.ImportFrom.importer.load(ctx, s, d.ImportFrom.pathIn(dir), d.Progress); err != nil {
 		return d.ImportFrom.explain(err)
 	}
 	if d.Backup.To == nil {
@@ -92,8 +102,10 @@ func (src ImportSource) explain(err error) error {
 	return fmt.Errorf("cannot import Durability.ImportFrom %q: %w", src.path, err)
 }
 
-// replaceWithFile atomically replaces the store's data with that of the RDB file or the AOF at path.
-func (s *Store) replaceWithFile(ctx context.Context, path string, progress func(Progress)) error {
+type redisImporter struct{}
+
+// load atomically replaces the data of s with that of the RDB file or the AOF at path.
+func (redisImporter) load(ctx context.Context, s *Store, path string, progress func(Progress)) error {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(path, suffix) }
 	if slices.ContainsFunc([]string{".incr.aof", ".base.aof", ".base.rdb"}, hasSuffix) {
 		return errOptions("the file is only a part of an AOF; name its directory instead")
@@ -115,7 +127,7 @@ func (s *Store) replaceWithFile(ctx context.Context, path string, progress func(
 }
 
 // rejectRedisFiles returns an error if dir has data files of Redis.
-func rejectRedisFiles(dir string) error {
+func rejectRedisFiles(dir string, o *Options) error {
 	names := filetype.RedisFiles(dir)
 	if len(names) == 0 {
 		return nil
@@ -123,6 +135,10 @@ func rejectRedisFiles(dir string) error {
 	names = slices.Clone(names[:min(len(names), 5)])
 	for i, name := range names {
 		names[i] = strconv.Quote(name)
+	}
+	if o.Follower { // it cannot import
+		return fmt.Errorf("%w: a new follower would start beside Redis's data in %s; use another directory",
+			os.ErrExist, strings.Join(names, ", "))
 	}
 	choice := "store.RedisData(" + names[0] + ")"
 	if len(names) > 1 {

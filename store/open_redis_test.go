@@ -74,6 +74,25 @@ func TestOpenImportsRedisFilesOnce(t *testing.T) {
 	}
 }
 
+func TestImportSourceIsAPlainValue(t *testing.T) {
+	var o store.Options
+	o.Durability.ImportFrom = store.RedisData("") // as for a flag that is not set
+	s := store.New(o)
+	_, err := s.Len(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+
+	paths := map[store.ImportSource]bool{store.RedisData("dump.rdb"): true}
+	require.True(t, paths[store.RedisData("dump.rdb")])
+	require.Equal(t, "dump.rdb", store.RedisData("dump.rdb").String())
+}
+
+func TestFollowerBesideRedisFilesIsNotToldToImport(t *testing.T) {
+	_, err := store.Open(dirWith(t, redisDirs(t)["dump.rdb"]), store.Options{Follower: true})
+	require.ErrorIs(t, err, fs.ErrExist)
+	require.NotContains(t, err.Error(), "ImportFrom")
+}
+
 func TestFailedImportDoesNotStartEmpty(t *testing.T) {
 	dump := redisDirs(t)["dump.rdb"]["dump.rdb"].Data
 	dir := dirWith(t, fstest.MapFS{"dump.rdb": {Data: dump[:len(dump)-3]}})
