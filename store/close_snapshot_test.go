@@ -239,7 +239,6 @@ func TestCloseSnapshotSurvivesFaults(t *testing.T) {
 }
 
 func TestCloseSnapshotFollowsSyncAndTimesOut(t *testing.T) {
-	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfstest.NewMem()
 		d := vfstest.NewFaults(mem)

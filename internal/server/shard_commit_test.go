@@ -9,14 +9,12 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/hashslot"
-	"github.com/residedb/reside/internal/test/testenv"
 )
 
 const testLibrary = "#!lua name=lib\nredis.register_function('f', function(k) return redis.call('incr', k[1]) end)"
 
 // TestShardedDeposedForkShowsNothing runs the data commands of the test scripts on a fork that cannot commit.
 func TestShardedDeposedForkShowsNothing(t *testing.T) {
-	testenv.Sequential(t)
 	n, c := startSharded(t, 1, Options{})
 	f := n.forks[0]
 	f.deposed.Store(true)

@@ -195,7 +195,6 @@ var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 st
 // script, for both the initial snapshot and the stream.
 func TestCopyOfEveryCommand(t *testing.T) {
 	testenv.Slow(t)
-	testenv.Sequential(t)
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

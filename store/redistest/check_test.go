@@ -10,7 +10,6 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -42,7 +41,6 @@ func TestCleanupClosesClientsAndListener(t *testing.T) {
 // TestLeakedGoroutineIsReported checks that cleanup reports a goroutine that has the fake's label, and attributes
 // it only to that fake.
 func TestLeakedGoroutineIsReported(t *testing.T) {
-	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) { // the leak check's timeout passes in virtual time
 		rec, end := &recorder{TB: t}, make(chan struct{})
 		failed := rec.run(func() {

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/neterr"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -63,7 +62,6 @@ func TestNoPortUntilAskedFor(t *testing.T) {
 
 // TestLongPipelineUnread checks that a client can send 100,000 commands before it reads the first reply.
 func TestLongPipelineUnread(t *testing.T) {
-	testenv.Sequential(t)
 	p := dial(t, New(t, Options{}))
 	const n = 100_000
 	value := strings.Repeat("x", 100)

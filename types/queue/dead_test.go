@@ -98,7 +98,6 @@ func TestPermanent(t *testing.T) {
 }
 
 func TestUndecodableJobs(t *testing.T) {
-	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, New[string](s, "q", Options{}), "text")
@@ -148,7 +147,6 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 }
 
 func TestDecodeErrorNamesJobAndField(t *testing.T) {
-	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
 		q := New[struct{ To string }](s, "q", Options{MaxAttempts: 2})

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -31,7 +30,6 @@ func defaultLogOf(t *testing.T, o Options, handle func(context.Context, Job[stri
 }
 
 func TestDefaultLogHasDeadLetter(t *testing.T) {
-	testenv.Sequential(t)
 	fail := func(context.Context, Job[string]) error { return errors.New("no such mailbox") }
 	log := defaultLogOf(t, Options{MaxAttempts: 6}, fail)
 	require.Equal(t, 1, log.Count("job failed"), "only the fifth attempt must be logged")
@@ -42,7 +40,6 @@ func TestDefaultLogHasDeadLetter(t *testing.T) {
 }
 
 func TestDefaultLogHasHungJob(t *testing.T) {
-	testenv.Sequential(t)
 	for name, c := range map[string]struct {
 		timeout, duration time.Duration
 		warnings          int

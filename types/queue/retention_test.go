@@ -61,7 +61,6 @@ func TestMaxDeadAgeCountsFromFailure(t *testing.T) {
 
 // TestErrorsDoNotOverfillStore lets a backlog fail with messages that are much larger than the jobs.
 func TestErrorsDoNotOverfillStore(t *testing.T) {
-	testenv.Sequential(t)
 	const limit, jobs = 1 << 18, 1000
 	long := errors.New(strings.Repeat("café \"noir\"\n", 100))
 	for _, failure := range []error{long, Permanent(long)} {

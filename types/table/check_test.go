@@ -178,7 +178,6 @@ func TestCheckFindsEveryChangedFunction(t *testing.T) {
 }
 
 func TestLargeTableIsCheckedOncePerBuild(t *testing.T) {
-	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		fill(t, open(t, s, byEmail), largeTable)
 		require.Greater(t, countChecked(t, s), int64(largeTable))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -170,7 +169,6 @@ func TestCallsReclaimAfterAPromotion(t *testing.T) {
 }
 
 func TestStoreFullOfExpiredRecordsAcceptsWrites(t *testing.T) {
-	testenv.Sequential(t)
 	bubble(t, store.Options{MaxMemory: 1 << 20}, func(t *testing.T, s *store.Store) {
 		u := open(t, s, byEmail)
 		n := int64(0)

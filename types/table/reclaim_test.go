@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/table"
@@ -46,7 +45,6 @@ func openTenant(t *testing.T, s *store.Store, tenant int) *table.Table[int, stri
 }
 
 func TestExpiredRecordsOfUnopenedTablesMakeRoom(t *testing.T) {
-	testenv.Sequential(t)
 	for _, tc := range []struct {
 		name    string
 		options store.Options

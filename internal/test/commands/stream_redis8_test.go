@@ -207,7 +207,6 @@ func TestEmptyBlockIsNotWrittenBack(t *testing.T) {
 
 // TestLargeStreamStateSurvivesFullSync sends a stream whose released entries and idempotent IDs span many chunks.
 func TestLargeStreamStateSurvivesFullSync(t *testing.T) {
-	testenv.Sequential(t)
 	primary, replica := oracle.NodeAt(t, startByName(t, "reside")), oracle.NodeAt(t, startByName(t, "reside"))
 	primary.Must("CONFIG SET repl-diskless-sync-delay 0")
 	primary.Must("XADD s " + futureMs + "0 f v")

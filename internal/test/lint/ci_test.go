@@ -36,7 +36,7 @@ func commandOutput(t *testing.T, name string, args ...string) string {
 func TestRepeatedCompilations(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command")
 	limits := map[string]int{
-		"internal/engine":      1, // its tests use package runner
+		"internal/engine":      2, // its tests use packages runner and durable
 		"internal/persist/vfs": 1, // its tests compare it with package vfstest
 	}
 	out := commandOutput(t, "go", "list", "-test", "-deps", "-f", "{{if .ForTest}}{{.ForTest}} {{.ImportPath}}{{end}}", "./...")

@@ -47,6 +47,7 @@ func clockExceptions() map[string]string {
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 
+		"internal/server/conn_hostile_test.go":                "reduces the load of a client in the background",
 		"internal/test/traffic/openloop_load_test.go":         "requests arrive in real time",
 		"internal/test/traffic/openloop_disk_test.go":         "a pause lasts for a real time",
 		"internal/test/traffic/openloop_recovery_test.go":     "a pause lasts for a real time",
