@@ -13,7 +13,6 @@ type writeOnly struct{}
 
 func (writeOnly) MarshalBinary() ([]byte, error) { return nil, nil }
 
-//nolint:unused // the test is about these fields
 func TestHashLayoutRejectsTypes(t *testing.T) {
 	type visitor struct {
 		Name string `redis:"name"`

@@ -101,7 +101,7 @@ type Options struct {
 	optionsRef //nolint:unused // only package respaccess calls its method
 }
 
-type optionsRef = respaccess.OptionsRef
+type optionsRef = respaccess.OptionsRef //nolint:unused // only package respaccess calls its method
 
 // internal converts o for package server.
 func (o *Options) internal() server.Options {
