@@ -62,7 +62,10 @@ build_independent=(internal/test/{footprint,instructions,lint} internal/bench st
 # concurrent_packages prints the packages whose tests can run goroutines: those that start one in any file, and those
 # whose tests depend on the engine. It omits packages that only drive others from outside, which the part race tests.
 concurrent_packages() {
-	local outside=(internal/test/{compat,exchange,interop,oracle} internal/persist/durable/crash persist/persisttest examples)
+	local outside=(
+		internal/test/{commands,compat,exchange,interop,oracle,traffic} internal/persist/{backup/simulation,durable/crash}
+		persist/persisttest examples
+	)
 	local sequential=(internal/lua store/cluster/internal/node) # an interpreter and a deterministic simulation
 	{
 		git grep -lE --untracked '(^|[{;])[[:space:]]*go [[:alpha:](]|\.(Go|AfterFunc|Parallel)\(' -- '*.go' | sed "s|^|$module/|; s|/[^/]*\$||"
