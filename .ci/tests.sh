@@ -32,11 +32,11 @@ packages_except() {
 	go list work | grep -Ev "^$module/($*)(/|\$)"
 }
 
-# changed_packages prints the packages whose files differ from those of origin/main, committed or not. A file belongs to
+# changed_packages prints the packages whose files differ from those of main, committed or not. A file belongs to
 # the nearest package above it, and a change of the requirements affects all packages.
 changed_packages() {
 	local base all file
-	base=$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)
+	base=$(git merge-base HEAD origin/main 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)
 	all=$(go list -e work)
 	{ git diff --name-only --no-renames "$base" && git ls-files -o --exclude-standard; } | while read -r file; do
 		case ${file##*/} in go.mod | go.sum | go.work) echo "$all" ;; esac
