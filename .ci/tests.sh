@@ -57,7 +57,7 @@ affected_packages() {
 }
 
 # The tests of these read source, measure, or run programs that they build themselves. Another build shows nothing new.
-build_independent=(internal/test/{footprint,instructions,lint} internal/bench store/cmd/reside examples/{server,cluster})
+build_independent=(internal/test/{footprint,lint} internal/bench store/cmd/reside examples/{server,cluster})
 
 # concurrent_packages prints the packages whose tests can run goroutines: those that start one in any file, and those
 # whose tests depend on the engine. It omits packages that only drive others from outside, which the part race tests.

@@ -33,7 +33,6 @@ func layers() []row {
 		{"internal/base/tracing", nil},    // any package may import it
 		{"internal/test/lint", nil},
 		{"internal/test/footprint", nil},
-		{"internal/test/instructions", nil}, // tests only
 		{"internal/test/changed", nil},
 		{"internal/test/typecheck", nil},
 		{"internal/test/compat", nil},   // tests only

@@ -2,5 +2,5 @@
 // number does not depend on the machine's load, so it reveals a slowdown of a few percent. The package has only tests,
 // which need Valgrind:
 //
-//	go test ./internal/test/instructions -v -valgrind valgrind
+//	go test ./internal/bench/instructions -v -valgrind valgrind
 package instructions
