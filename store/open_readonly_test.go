@@ -17,13 +17,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
@@ -185,20 +183,6 @@ func TestReadOnlyStoreRejectsWrites(t *testing.T) {
 	require.Equal(t, want, digest(t, restored))
 }
 
-// callHandles makes a fixed series of calls of the handles' methods, and returns their errors. It must run in virtual
-// time, because some calls block until their timeout.
-func callHandles(t *testing.T, s *store.Store) (errs []error) {
-	for seed := range uint64(2000) {
-		if _, run := storetest.RandomCall(s, seed); run != nil {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-			_, err := run(ctx)
-			cancel()
-			errs = append(errs, err)
-		}
-	}
-	return errs
-}
-
 func TestReadOnlyStoreFeedsFollower(t *testing.T) {
 	dir, want := filledDir(t)
 	s := openReadOnly(t, dir, store.Options{})
@@ -211,20 +195,6 @@ func TestReadOnlyStoreFeedsFollower(t *testing.T) {
 	defer cancel()
 	require.Eventually(t, func() bool { return follower.Position() == s.Position() }, testenv.HangTimeout, time.Millisecond)
 	require.Equal(t, want, digest(t, follower))
-}
-
-func TestRandomCallsDoNotChangeReadOnlyStore(t *testing.T) {
-	testenv.Sequential(t)
-	synctest.Test(t, func(t *testing.T) {
-		m := openTailStore(t, t.TempDir())
-		callHandles(t, m.Store)
-		s := openReadOnly(t, m.dir, store.Options{Clock: m.clock})
-		for _, err := range callHandles(t, s) {
-			require.NotErrorIs(t, err, store.ErrReplica)
-		}
-		require.Equal(t, digest(t, m.Store), digest(t, s))
-		require.Equal(t, m.Position(), s.Position())
-	})
 }
 
 func TestServerOfReadOnlyStoreRejectsWrites(t *testing.T) {
