@@ -115,24 +115,24 @@ func typesCalls() map[string]prepareFunc {
 			return types.NewSet[record](s, "set").Remove(ctx, partlyStored...)
 		}),
 		"types.Hash.Remove with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
-			return types.NewHash[record, int](s, "hash").Remove(ctx, partlyStored...)
+			return types.NewHash[record, int64](s, "hash").Remove(ctx, partlyStored...)
 		}),
 		"types.Hash.ExpireFields with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
-			return types.NewHash[record, int](s, "hash").ExpireFields(ctx, time.Hour, 0, partlyStored...)
+			return types.NewHash[record, int64](s, "hash").ExpireFields(ctx, time.Hour, 0, partlyStored...)
 		}),
 		"types.Hash.PersistFields with a sample": afterMiss(func(ctx context.Context, s *store.Store) (any, error) {
-			return types.NewHash[record, int](s, "hash").PersistFields(ctx, partlyStored...)
+			return types.NewHash[record, int64](s, "hash").PersistFields(ctx, partlyStored...)
 		}),
 		"types.Topic.Publish": func(t *testing.T, s *store.Store) call {
 			run := func(ctx context.Context) (any, error) { return types.NewTopic[string](s, "topic").Publish(ctx, "a") }
 			return call{run: run, data: countMessages(t, s)}
 		},
 		"types.Cache.Restore": func(t *testing.T, s *store.Store) call {
-			c := must(types.NewCache(s, types.CacheOptions[string, int]{}))
+			c := must(types.NewCache(s, types.CacheOptions[string, int64]{}))
 			var file bytes.Buffer
 			require.NoError(t, c.Set(t.Context(), "a", 1, 0))
 			must(c.Save(t.Context(), &file))
-			c = must(types.NewCache(s, types.CacheOptions[string, int]{}))
+			c = must(types.NewCache(s, types.CacheOptions[string, int64]{}))
 			run := func(ctx context.Context) (any, error) { return c.Restore(ctx, &file, time.Hour) }
 			return call{run: run, data: func() any { return len(must(c.GetMany(t.Context(), "a"))) }, kind: batched}
 		},

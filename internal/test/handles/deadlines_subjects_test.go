@@ -119,7 +119,7 @@ func subjects() []subject {
 }
 
 func storeFixture(t *testing.T, s *store.Store) fixture {
-	must(types.NewList[int](s, "key").PushBack(t.Context(), 2, 1))
+	must(types.NewList[string](s, "key").PushBack(t.Context(), "2", "1"))
 	must(s.Expire(t.Context(), "key", 24*time.Hour))
 	payload, _, err := s.DumpKey(t.Context(), "key")
 	require.NoError(t, err)

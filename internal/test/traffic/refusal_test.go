@@ -257,6 +257,7 @@ var callRefusals = []refusal{
 }
 
 func TestRefusalsAreCheap(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	for group, refusals := range map[string][]refusal{
 		"clients": clientRefusals, "scripts": scriptRefusals, "JSON": jsonRefusals, "calls": callRefusals,
