@@ -130,12 +130,12 @@ func BenchmarkTable(b *testing.B) {
 func BenchmarkHistory(b *testing.B) {
 	ctx := b.Context()
 	n := testenv.Short(100_000, 1000)
-	accounts, err := table.Open[int, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
+	accounts, err := table.Open[int64, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
 	require.NoError(b, err)
 	version := 0
 	set := func(key int) {
 		version++
-		if err := accounts.Set(ctx, key, newAccount(version)); err != nil {
+		if err := accounts.Set(ctx, int64(key), newAccount(version)); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -148,7 +148,7 @@ func BenchmarkHistory(b *testing.B) {
 		set(key)
 	}
 
-	scan := func(t *table.Table[int, account]) func(*testing.B) {
+	scan := func(t *table.Table[int64, account]) func(*testing.B) {
 		return func(b *testing.B) {
 			for b.Loop() {
 				for _, err := range t.Range(ctx, accountOwners) {
@@ -185,24 +185,24 @@ func BenchmarkHistory(b *testing.B) {
 // BenchmarkOldSnapshot reads 20 records of a snapshot, after many writes in front of them.
 func BenchmarkOldSnapshot(b *testing.B) {
 	ctx := b.Context()
-	n := testenv.Short(100_000, 1000)
+	n := int64(testenv.Short(100_000, 1000))
 	writes := []struct {
 		name  string
-		write func(t *table.Table[int, account], i int) error
+		write func(t *table.Table[int64, account], i int64) error
 	}{
-		{"updates", func(t *table.Table[int, account], i int) error { return t.Set(ctx, i, newAccount(n+i)) }},
-		{"inserts", func(t *table.Table[int, account], i int) error { return t.Insert(ctx, -1-i, newAccount(n+i)) }},
-		{"removals", func(t *table.Table[int, account], i int) error {
+		{"updates", func(t *table.Table[int64, account], i int64) error { return t.Set(ctx, i, newAccount(int(n+i))) }},
+		{"inserts", func(t *table.Table[int64, account], i int64) error { return t.Insert(ctx, -1-i, newAccount(int(n+i))) }},
+		{"removals", func(t *table.Table[int64, account], i int64) error {
 			_, err := t.Remove(ctx, i)
 			return err
 		}},
 	}
 	for _, w := range writes {
 		b.Run(w.name, func(b *testing.B) {
-			accounts, err := table.Open[int, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
+			accounts, err := table.Open[int64, account](ctx, newStore(b, store.Options{}), "accounts", accountOwners)
 			require.NoError(b, err)
 			for key := range n + 100 {
-				require.NoError(b, accounts.Set(ctx, key, newAccount(key)))
+				require.NoError(b, accounts.Set(ctx, key, newAccount(int(key))))
 			}
 			snap, err := table.NewSnapshot(ctx, accounts)
 			require.NoError(b, err)

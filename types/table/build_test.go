@@ -213,28 +213,28 @@ func TestChangedDefinitionsAreRejected(t *testing.T) {
 	for name, changed := range map[string]table.Indexer[User]{
 		"function":    table.NewIndex("email", func(u User) string { return strings.ToUpper(u.Email) }).Unique(),
 		"new entries": table.NewMultiIndex("tag", func(u User) []string { return append(u.Tags, u.Team) }),
-		"type":        table.NewIndex("tag", func(u User) int { return len(u.Tags) }),
+		"type":        table.NewIndex("tag", func(u User) float64 { return float64(len(u.Tags)) }),
 		"uniqueness":  table.NewIndex("email", func(u User) string { return u.Email }),
 	} {
 		require.ErrorIs(t, errorOf(table.Open[int64](t.Context(), s, "users", changed)), table.ErrSchema, name)
 	}
 	require.ErrorIs(t, errorOf(table.Open[string, User](t.Context(), s, "users")), table.ErrSchema)
-	require.NoError(t, errorOf(table.Open[uint16](t.Context(), s, "users", byEmail)), "all integers have one encoding")
+	require.NoError(t, errorOf(table.Open[uint8](t.Context(), s, "users", byEmail)), "all integers have one encoding")
 }
 
 func TestInvalidDeclarationsAreRejected(t *testing.T) {
 	s := newStore(t, store.Options{})
 	for name, indexes := range map[string][]table.Indexer[User]{
 		"nil":         {nil},
-		"nil pointer": {(*table.Index[int, User])(nil)},
-		"zero":        {new(table.Index[int, User])},
-		"no name":     {table.NewIndex("", func(User) int { return 0 })},
+		"nil pointer": {(*table.Index[string, User])(nil)},
+		"zero":        {new(table.Index[string, User])},
+		"no name":     {table.NewIndex("", func(User) string { return "" })},
 		"same name":   {byEmail, byEmail},
 		"no order":    {table.NewIndex("tags", func(u User) []string { return u.Tags })},
 	} {
 		require.ErrorIs(t, errorOf(table.Open[int64](t.Context(), s, "users", indexes...)), store.ErrOptions, name)
 	}
-	require.ErrorIs(t, errorOf(table.Open[*int, User](t.Context(), s, "users")), store.ErrOptions)
+	require.ErrorIs(t, errorOf(table.Open[[]string, User](t.Context(), s, "users")), store.ErrOptions)
 }
 
 func TestDropIndex(t *testing.T) {

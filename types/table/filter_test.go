@@ -35,7 +35,7 @@ func TestFiltersCombine(t *testing.T) {
 func TestInvalidFiltersAndOffsetsAreRejected(t *testing.T) {
 	s := newStore(t, store.Options{})
 	u := open(t, s, byTeam)
-	foreign := release(t, s, table.Options[int]{}).Filter(u.ByKey(), func(int) bool { return true })
+	foreign := release(t, s, table.Options[int64]{}).Filter(u.ByKey(), func(int64) bool { return true })
 	for _, q := range []table.Query{
 		u.Filter(nil, inTeam("t0")), u.Filter(u.ByKey(), nil), foreign, u.Filter(foreign, inTeam("t0")),
 		u.ByKey().StartsWith(1), byTeam.StartsWith(),

@@ -93,10 +93,10 @@ func TestRangeRemembersOnlyItsOwnRecords(t *testing.T) {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	const n = 20_000
-	byValue := table.NewIndex("value", func(value int) int { return value })
-	numbers, err := table.Open[int](t.Context(), newStore(t, store.Options{}), "numbers", byValue)
+	byValue := table.NewIndex("value", func(value int64) int64 { return value })
+	numbers, err := table.Open[int64](t.Context(), newStore(t, store.Options{}), "numbers", byValue)
 	require.NoError(t, err)
-	for i := range n {
+	for i := range int64(n) {
 		require.NoError(t, numbers.Set(t.Context(), i, i))
 	}
 

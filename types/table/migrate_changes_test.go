@@ -22,7 +22,7 @@ type contacts = table.Table[int64, contact]
 
 func contactsAccepting(t *testing.T, s *store.Store, accept string) *contacts {
 	t.Helper()
-	c, err := table.OpenWith[int64](t.Context(), s, "contacts", table.Options[contact]{Accept: accept}, byMailbox)
+	c, err := table.OpenWith[int64](t.Context(), s, "contacts", table.Options[contact]{Accept: accept}, byName)
 	require.NoError(t, err)
 	return c
 }
@@ -61,7 +61,7 @@ func requireCopy(t *testing.T, c *contacts, u *users) {
 		got = append(got, row)
 	}
 	require.Equal(t, want, got)
-	require.Len(t, keys(t, c, byMailbox), len(want))
+	require.Len(t, keys(t, c, byName), len(want))
 }
 
 // onKey returns toContact, which first calls f for the given key.
@@ -75,15 +75,15 @@ func onKey(key int64, f func()) func(int64, User) (int64, contact, error) {
 }
 
 // editSchema changes the stored schema of the table with the given keys, as another release would.
-func editSchema(t *testing.T, s *store.Store, keys []string, edit func(*storage.Schema, types.Hash[string, []byte])) {
+func editSchema(t *testing.T, s *store.Store, keys []string, edit func(*storage.Schema, types.Hash[string, string])) {
 	t.Helper()
-	fields := types.NewHash[string, []byte](s, keys[0])
+	fields := types.NewHash[string, string](s, keys[0])
 	raw, _, err := fields.Get(t.Context(), storage.SchemaField)
 	require.NoError(t, err)
-	schema, err := storage.ParseSchema(raw)
+	schema, err := storage.ParseSchema([]byte(raw))
 	require.NoError(t, err)
 	edit(schema, fields)
-	require.NoError(t, errorOf(fields.Set(t.Context(), storage.SchemaField, schema.Encode())))
+	require.NoError(t, errorOf(fields.Set(t.Context(), storage.SchemaField, string(schema.Encode()))))
 }
 
 func firstError[T any](seq iter.Seq2[T, error]) error {
@@ -100,9 +100,9 @@ func usesOf(ctx context.Context, c *contacts) (reads, writes map[string]func() e
 		"Get":            func() error { return errorOf2(c.Get(ctx, 1)) },
 		"Get of a miss":  func() error { return errorOf2(c.Get(ctx, 300)) },
 		"Len":            func() error { return errorOf(c.Len(ctx)) },
-		"Count":          func() error { return errorOf(c.Count(ctx, byMailbox)) },
+		"Count":          func() error { return errorOf(c.Count(ctx, byName)) },
 		"First":          func() error { return errorOf2(c.First(ctx, c.ByKey())) },
-		"First by index": func() error { return errorOf2(c.First(ctx, byMailbox.Equal("0001"))) },
+		"First by index": func() error { return errorOf2(c.First(ctx, byName.Equal("N0001"))) },
 		"Page":           func() error { return errorOf2(c.Page(ctx, c.ByKey().Offset(1000))) },
 		"Values":         func() error { return errorOf(c.Values(ctx, c.ByKey())) },
 		"Range":          func() error { return firstError(c.Range(ctx, c.ByKey())) },
@@ -210,7 +210,7 @@ func TestMigrateEndsIfTheSourceKeepsChanging(t *testing.T) {
 		require.ErrorIs(t, errorOf(c.Len(ctx)), table.ErrSchema, name)
 
 		require.NoError(t, table.Migrate(ctx, contactsAccepting(t, s, "changes=all"), u, convert), name)
-		require.GreaterOrEqual(t, len(keys(t, c, byMailbox)), 300, name)
+		require.GreaterOrEqual(t, len(keys(t, c, byName)), 300, name)
 		require.NoError(t, table.Migrate(ctx, contactsAccepting(t, s, "changes=all"), u, neverConvert), name)
 	}
 }
@@ -264,7 +264,7 @@ func TestExpiryAndMaintenanceAreNoChanges(t *testing.T) {
 		pass(400 * time.Minute)
 		open(t, s, table.NewIndex("name", func(u User) string { return u.Name }))
 		require.NoError(t, errorOf(table.Open[int64](ctx, s, "contacts",
-			table.NewIndex("domain", func(c contact) string { return c.Domain }))))
+			table.NewIndex("email", func(c contact) string { return c.Email }))))
 		require.NoError(t, table.Migrate(ctx, c, u, neverConvert))
 
 		// The record that expires next counts like any other.
@@ -284,7 +284,7 @@ func TestExpiryAndMaintenanceAreNoChanges(t *testing.T) {
 		require.NoError(t, u.Drop(ctx))
 		pass(600 * time.Minute)
 		require.NoError(t, table.Migrate(ctx, c, u, neverConvert))
-		editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, []byte]) {
+		editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, string]) {
 			progress, _, err := fields.Get(ctx, string(storage.ProgressField(s.Migration.Section)))
 			require.NoError(t, err)
 			require.Len(t, progress, 16, "expected the digest to forget the expired records")
@@ -323,7 +323,7 @@ func TestMigrateNeverDiscardsTheOnlyCopy(t *testing.T) {
 			require.NoError(t, u.Set(ctx, id, user(id)))
 			wordOf(t, table.Migrate(ctx, c, u, toContact))
 		}
-		require.Equal(t, []int64{1, 2}, keys(t, c, byMailbox), name)
+		require.Equal(t, []int64{1, 2}, keys(t, c, byName), name)
 	}
 }
 
@@ -395,15 +395,15 @@ func TestChainOfMigrations(t *testing.T) {
 	first := open(t, s)
 	fill(t, first, 3)
 	second := openContacts(t, s)
-	third, err := table.Open[int64, string](ctx, s, "mailboxes")
+	third, err := table.Open[int64, string](ctx, s, "names")
 	require.NoError(t, err)
-	toMailbox := func(id int64, c contact) (int64, string, error) { return id, c.Mailbox, nil }
+	toName := func(id int64, c contact) (int64, string, error) { return id, c.Name, nil }
 	migrateAll := func() error {
 		require.NoError(t, table.Migrate(ctx, second, first, toContact))
-		return table.Migrate(ctx, third, second, toMailbox)
+		return table.Migrate(ctx, third, second, toName)
 	}
 
-	require.NoError(t, table.Migrate(ctx, third, second, toMailbox), "this release lacks the first migration")
+	require.NoError(t, table.Migrate(ctx, third, second, toName), "this release lacks the first migration")
 	require.NoError(t, migrateAll())
 	require.Equal(t, []int64{1, 2, 3}, keys(t, third, third.ByKey()))
 	require.NoError(t, errorOf(first.Remove(ctx, 1)))
@@ -437,8 +437,8 @@ func TestMigrationFinishedByAnEarlierRelease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, u, c := migrated(t, 3)
-			editSchema(t, s, u.Keys(), func(s *storage.Schema, _ types.Hash[string, []byte]) { s.Copy = test.mark })
-			editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, []byte]) {
+			editSchema(t, s, u.Keys(), func(s *storage.Schema, _ types.Hash[string, string]) { s.Copy = test.mark })
+			editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, string]) {
 				s.Copy = storage.Copy{}
 				require.NoError(t, errorOf(fields.Remove(ctx, string(storage.ProgressField(s.Migration.Section)))))
 			})
@@ -470,10 +470,10 @@ func TestMigrationInterruptedInAnEarlierRelease(t *testing.T) {
 		c := openContacts(t, s)
 		require.Error(t, table.Migrate(ctx, c, u, failAt(300)))
 		require.NoError(t, u.Set(ctx, 1, user(1000)))
-		editSchema(t, s, u.Keys(), func(s *storage.Schema, _ types.Hash[string, []byte]) { s.Copy = mark })
-		editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, []byte]) {
+		editSchema(t, s, u.Keys(), func(s *storage.Schema, _ types.Hash[string, string]) { s.Copy = mark })
+		editSchema(t, s, c.Keys(), func(s *storage.Schema, fields types.Hash[string, string]) {
 			position := storage.AppendMember(nil, nil, []byte("\x82\x01\x00")) // of the key 256
-			require.NoError(t, errorOf(fields.Set(ctx, string(storage.ProgressField(s.Migration.Section)), position)))
+			require.NoError(t, errorOf(fields.Set(ctx, string(storage.ProgressField(s.Migration.Section)), string(position))))
 		})
 		require.NoError(t, table.Migrate(ctx, c, u, toContact))
 		requireCopy(t, c, u)
@@ -500,7 +500,7 @@ func TestSourceCannotBeDroppedWhileItIsCopiedAgain(t *testing.T) {
 	require.NoError(t, table.Migrate(ctx, c, u, toContact))
 	requireCopy(t, c, u)
 	require.NoError(t, u.Drop(ctx))
-	require.Len(t, keys(t, c, byMailbox), 600)
+	require.Len(t, keys(t, c, byName), 600)
 }
 
 func TestSourceOfAnAbandonedCopyCanBeDroppedOnceItIsEmpty(t *testing.T) {

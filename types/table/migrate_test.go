@@ -16,20 +16,19 @@ import (
 )
 
 // A contact is a User after a migration.
-type contact struct{ Mailbox, Domain string }
+type contact struct{ Name, Email string }
 
-var byMailbox = table.NewIndex("mailbox", func(c contact) string { return c.Mailbox }).Unique()
+var byName = table.NewIndex("name", func(c contact) string { return c.Name }).Unique()
 
 func openContacts(t *testing.T, s *store.Store) *table.Table[int64, contact] {
 	t.Helper()
-	contacts, err := table.Open[int64, contact](t.Context(), s, "contacts", byMailbox)
+	contacts, err := table.Open[int64, contact](t.Context(), s, "contacts", byName)
 	require.NoError(t, err)
 	return contacts
 }
 
 func toContact(id int64, u User) (int64, contact, error) {
-	mailbox, domain, _ := strings.Cut(u.Email, "@")
-	return id, contact{mailbox, domain}, nil
+	return id, contact{strings.ToUpper(u.Name), u.Email}, nil
 }
 
 // failAt returns toContact with an error for one key.
@@ -58,8 +57,8 @@ func TestMigrateCopiesRecordsTTLsAndTheCounter(t *testing.T) {
 
 		contacts := openContacts(t, s)
 		require.NoError(t, table.Migrate(ctx, contacts, u, failAt(3)))
-		require.Len(t, keys(t, contacts, byMailbox), 599)
-		require.Equal(t, contact{"0001", "example.com"}, get(t, contacts))
+		require.Len(t, keys(t, contacts, byName), 599)
+		require.Equal(t, contact{"N0001", "0001@example.com"}, get(t, contacts))
 		ttl, _, err := contacts.TTL(ctx, 2)
 		require.NoError(t, err)
 		require.Equal(t, time.Hour-time.Millisecond, ttl)
@@ -100,7 +99,7 @@ func TestMigrationOfAnUnchangedTableDoesNotRunAgain(t *testing.T) {
 	require.NoError(t, table.Migrate(ctx, contacts, u, toContact))
 	require.NoError(t, u.Drop(ctx))
 	require.NoError(t, table.Migrate(ctx, contacts, open(t, s), neverConvert))
-	require.Len(t, keys(t, contacts, byMailbox), 3)
+	require.Len(t, keys(t, contacts, byName), 3)
 }
 
 func TestMigrationResumesAfterAnError(t *testing.T) {
@@ -117,7 +116,7 @@ func TestMigrationResumesAfterAnError(t *testing.T) {
 	forgetTypes(t, s, contacts.Keys())
 	require.NoError(t, errorOf(s.Delete(ctx, contacts.Keys()[1])))
 	require.NoError(t, table.Migrate(ctx, openContacts(t, s), u, failAt(1)))
-	require.Len(t, keys(t, contacts, byMailbox), 600)
+	require.Len(t, keys(t, contacts, byName), 600)
 }
 
 func TestMigrationStartsOverIfTheSourceHasChanged(t *testing.T) {
@@ -161,7 +160,7 @@ func TestMigrationDoesNotFinishWithoutItsSource(t *testing.T) {
 
 	require.NoError(t, u.Drop(ctx))
 	require.NoError(t, table.Migrate(ctx, contactsAccepting(t, s, wordOf(t, err)), u, neverConvert))
-	require.Len(t, keys(t, contacts, byMailbox), 256, "expected the part that had been copied")
+	require.Len(t, keys(t, contacts, byName), 256, "expected the part that had been copied")
 }
 
 func TestMigrationOfNothingKeepsTheRecordsOfTheNewTable(t *testing.T) {
@@ -169,8 +168,8 @@ func TestMigrationOfNothingKeepsTheRecordsOfTheNewTable(t *testing.T) {
 	contacts := openContacts(t, s)
 	require.NoError(t, contacts.Set(t.Context(), 1, contact{}))
 	require.NoError(t, table.Migrate(t.Context(), contacts, open(t, s), neverConvert))
-	require.NoError(t, contacts.Set(t.Context(), 2, contact{Mailbox: "ada"}))
-	require.Equal(t, []int64{1, 2}, keys(t, contacts, byMailbox))
+	require.NoError(t, contacts.Set(t.Context(), 2, contact{Name: "ada"}))
+	require.Equal(t, []int64{1, 2}, keys(t, contacts, byName))
 }
 
 func TestMigrationLeavesNoMembersOfItsOwn(t *testing.T) {
@@ -203,7 +202,7 @@ func TestMigrationYieldsToAnotherProcess(t *testing.T) {
 		}
 		return toContact(id, record)
 	}))
-	require.Len(t, keys(t, contacts, byMailbox), 599)
+	require.Len(t, keys(t, contacts, byName), 599)
 }
 
 func TestMigrateNamesTheRecordThatStopsIt(t *testing.T) {
@@ -269,7 +268,7 @@ func TestMigrationBesideALongViewMarksItsSource(t *testing.T) {
 		require.NoError(t, <-viewed)
 		require.NoError(t, errorOf(u.Remove(t.Context(), 1)))
 		require.NoError(t, table.Migrate(t.Context(), contacts, u, toContact))
-		require.Equal(t, []int64{2, 3}, keys(t, contacts, byMailbox))
+		require.Equal(t, []int64{2, 3}, keys(t, contacts, byName))
 	})
 }
 

@@ -17,42 +17,37 @@ import (
 // other writer, so that this happens between all steps.
 func TestResultsAreOneState(t *testing.T) {
 	testenv.Sequential(t)
-	type task struct {
-		ID, Due int
-		Note    string
-	}
 	const n = 5000
-	byDue := table.NewIndex("due", func(v task) int { return v.Due })
 	for name, o := range map[string]store.Options{"snapshot": {}, "lost history": {MaxTableHistory: 1 << 10}} {
 		t.Run(name, func(t *testing.T) {
 			ctx := t.Context()
-			tasks, err := table.Open[int](ctx, newStore(t, o), "tasks", byDue)
+			accounts, err := table.Open[int64](ctx, newStore(t, o), "accounts", accountOwners)
 			require.NoError(t, err)
-			for id := range n {
-				require.NoError(t, tasks.Set(ctx, id, task{ID: id, Due: id}))
+			for id := range int64(n) {
+				require.NoError(t, accounts.Set(ctx, id, account{Created: id}))
 			}
 
 			// Record 0 is always at the end that a batch has not just left, so a scan in batches meets it twice.
-			note := strings.Repeat("x", 64<<10)
+			long := strings.Repeat("x", 64<<10)
 			moving := func(q table.Query) table.Query {
-				require.NoError(t, tasks.Set(ctx, 0, task{}))
-				return tasks.Filter(q, func(v task) bool {
-					if v.ID%100 == 1 {
-						require.NoError(t, tasks.Set(ctx, 0, task{Due: v.ID + 1500, Note: note}))
+				require.NoError(t, accounts.Set(ctx, 0, account{}))
+				return accounts.Filter(q, func(a account) bool {
+					if a.Name != long && a.Created%100 == 1 {
+						require.NoError(t, accounts.Set(ctx, 0, account{Created: a.Created + 1500, Name: long}))
 					}
 					return true
 				})
 			}
 
-			values, err := tasks.Values(ctx, moving(byDue))
+			values, err := accounts.Values(ctx, moving(accountOwners))
 			require.NoError(t, err)
 			require.Equal(t, n, len(values))
 
-			count, err := tasks.Count(ctx, moving(byDue))
+			count, err := accounts.Count(ctx, moving(accountOwners))
 			require.NoError(t, err)
 			require.EqualValues(t, n, count)
 
-			rows, next, err := tasks.Page(ctx, moving(byDue.Offset(2).Limit(n)))
+			rows, next, err := accounts.Page(ctx, moving(accountOwners.Offset(2).Limit(n)))
 			require.NoError(t, err)
 			require.Empty(t, next)
 			require.Equal(t, n-2, len(rows))
@@ -62,12 +57,12 @@ func TestResultsAreOneState(t *testing.T) {
 
 func TestValuesBesideConcurrentWriter(t *testing.T) {
 	const n = 3000
-	byValue := table.NewIndex("value", func(v int) int { return v })
-	numbers, err := table.Open[int](t.Context(), newStore(t, store.Options{}), "numbers", byValue)
+	byValue := table.NewIndex("value", func(v int64) int64 { return v })
+	numbers, err := table.Open[int64](t.Context(), newStore(t, store.Options{}), "numbers", byValue)
 	require.NoError(t, err)
-	rows := make([]types.Pair[int, int], n)
-	for i := range rows {
-		rows[i] = types.Pair[int, int]{Key: i, Value: i}
+	rows := make([]types.Pair[int64, int64], n)
+	for i := range int64(n) {
+		rows[i] = types.Pair[int64, int64]{Key: i, Value: i}
 	}
 	require.NoError(t, numbers.InsertMany(t.Context(), rows...))
 
@@ -75,7 +70,7 @@ func TestValuesBesideConcurrentWriter(t *testing.T) {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		for i := 0; writing.Err() == nil; i++ {
+		for i := int64(0); writing.Err() == nil; i++ {
 			_ = numbers.Set(writing, 7, i%2*2*n)
 		}
 	}()

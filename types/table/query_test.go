@@ -59,10 +59,10 @@ func TestQueries(t *testing.T) {
 }
 
 func TestBoundsAtTheGreatestValue(t *testing.T) {
-	ids, err := table.Open[[2]byte, int](t.Context(), newStore(t, store.Options{}), "ids")
+	ids, err := table.Open[[2]byte, int64](t.Context(), newStore(t, store.Options{}), "ids")
 	require.NoError(t, err)
 	low, high := [2]byte{0, 255}, [2]byte{255, 255}
-	require.NoError(t, ids.InsertMany(t.Context(), types.Pair[[2]byte, int]{Key: low}, types.Pair[[2]byte, int]{Key: high}))
+	require.NoError(t, ids.InsertMany(t.Context(), types.Pair[[2]byte, int64]{Key: low}, types.Pair[[2]byte, int64]{Key: high}))
 	require.Empty(t, keys(t, ids, ids.ByKey().Above(high)))
 	require.Equal(t, [][2]byte{high}, keys(t, ids, ids.ByKey().Above(low).To(high)))
 	require.Equal(t, [][2]byte{low}, keys(t, ids, ids.ByKey().Equal(low)))
@@ -151,7 +151,7 @@ func TestInvalidQueriesFail(t *testing.T) {
 		want error
 	}{
 		"nil":             {nil, store.ErrOptions},
-		"zero":            {table.Range[int]{}.From(1), store.ErrOptions},
+		"zero":            {table.Range[int64]{}.From(1), store.ErrOptions},
 		"not opened":      {byEmail, store.ErrOptions},
 		"other key type":  {other.ByKey(), store.ErrOptions},
 		"wrong prefix":    {byTeam.Prefix(7), store.ErrOptions},

@@ -23,7 +23,7 @@ func reopenExpired(t *testing.T, o store.Options) *store.Store {
 	for tenant := range 4 {
 		items := openTenant(t, s, tenant)
 		require.NoError(t, items.Set(t.Context(), -1, "kept"))
-		for id := range 500 {
+		for id := range int64(500) {
 			require.NoError(t, items.SetFor(t.Context(), id, strings.Repeat("x", 1000), time.Minute))
 		}
 	}
@@ -36,10 +36,9 @@ func reopenExpired(t *testing.T, o store.Options) *store.Store {
 	return s
 }
 
-func openTenant(t *testing.T, s *store.Store, tenant int) *table.Table[int, string] {
-	byLength := table.NewIndex("length", func(s string) int { return len(s) })
+func openTenant(t *testing.T, s *store.Store, tenant int) *table.Table[int64, string] {
 	o := table.Options[string]{Prefix: "shop:"}
-	items, err := table.OpenWith[int](t.Context(), s.Select(tenant%2), fmt.Sprint("{tenant}", tenant), o, byLength)
+	items, err := table.OpenWith[int64](t.Context(), s.Select(tenant%2), fmt.Sprint("{tenant}", tenant), o, byLength)
 	require.NoError(t, err)
 	return items
 }
@@ -54,7 +53,7 @@ func TestExpiredRecordsOfUnopenedTablesMakeRoom(t *testing.T) {
 			require.NoError(t, openTenant(t, s, 4).Set(t.Context(), 1, "new"))
 		}},
 		{"plain key", store.Options{MaxMemory: 1 << 20}, func(t *testing.T, s *store.Store) {
-			require.ErrorIs(t, types.NewString[int](s, "k").Set(t.Context(), 1), store.ErrNoMemory)
+			require.ErrorIs(t, types.NewString[string](s, "k").Set(t.Context(), "v"), store.ErrNoMemory)
 		}},
 		{"eviction", store.Options{MaxMemory: 4 << 20, Eviction: store.AllKeysLRU}, func(t *testing.T, s *store.Store) {
 			openTenant(t, s, 4)

@@ -416,10 +416,10 @@ func TestSnapshotsShareHistory(t *testing.T) {
 // TestTransfers moves points between the records of two tables, while snapshots, committed reads and watchers check
 // that they see whole transactions.
 func TestTransfers(t *testing.T) {
-	type accounts = table.Table[int, int]
+	type accounts = table.Table[int64, int64]
 	const size = 80
-	byPoints := table.NewIndex("points", func(points int) int { return points })
-	sum := func(ctx context.Context, a *accounts) (total int) {
+	byPoints := table.NewIndex("points", func(points int64) int64 { return points })
+	sum := func(ctx context.Context, a *accounts) (total int64) {
 		rows, _, err := a.Page(ctx, byPoints)
 		require.NoError(t, err)
 		require.Len(t, rows, size)
@@ -436,9 +436,9 @@ func TestTransfers(t *testing.T) {
 	defer func() { require.NoError(t, s.Close()) }()
 	var tables [2]*accounts
 	for i := range tables {
-		tables[i], err = table.Open[int](ctx, s, fmt.Sprint(i), byPoints)
+		tables[i], err = table.Open[int64](ctx, s, fmt.Sprint(i), byPoints)
 		require.NoError(t, err)
-		for key := range size {
+		for key := range int64(size) {
 			require.NoError(t, tables[i].Set(ctx, key, 0))
 		}
 	}
@@ -448,8 +448,8 @@ func TestTransfers(t *testing.T) {
 	var acknowledged atomic.Int64
 	transfer := func(r *rand.Rand) {
 		err := s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
-			add := func(to *accounts, n int) {
-				require.NoError(t, to.In(tx).Update(ctx, r.IntN(size), func(points *int) error { *points += n; return nil }))
+			add := func(to *accounts, n int64) {
+				require.NoError(t, to.In(tx).Update(ctx, r.Int64N(size), func(points *int64) error { *points += n; return nil }))
 				runtime.Gosched()
 			}
 			add(a, 1000)
@@ -485,14 +485,14 @@ func TestTransfers(t *testing.T) {
 		reading.Go(func() {
 			for !done.Load() {
 				before := acknowledged.Load()
-				committed := int64(sum(ctx, a))
+				committed := sum(ctx, a)
 				require.GreaterOrEqual(t, committed, before)
 				require.LessOrEqual(t, committed, acknowledged.Load()+writers)
 
 				snap, err := table.NewSnapshot(ctx, a, b)
 				require.NoError(t, err)
 				commits := sum(ctx, a.At(snap))
-				require.GreaterOrEqual(t, int64(commits), before)
+				require.GreaterOrEqual(t, commits, before)
 				runtime.Gosched()
 				require.Equal(t, -commits, sum(ctx, b.At(snap)))
 				require.Len(t, keys(t, a.At(snap), byPoints), size)
@@ -501,7 +501,7 @@ func TestTransfers(t *testing.T) {
 		})
 		loaded := make(chan bool)
 		watching.Go(func() {
-			var total int
+			var total int64
 			load := func(snapshot *accounts) error {
 				close(loaded)
 				total = sum(ctx, snapshot)
@@ -518,7 +518,7 @@ func TestTransfers(t *testing.T) {
 				}
 				require.Equal(t, before+1, total)
 			}
-			require.EqualValues(t, acknowledged.Load(), total)
+			require.Equal(t, acknowledged.Load(), total)
 		})
 		<-loaded
 	}

@@ -36,7 +36,7 @@ var (
 	}
 
 	byText   = table.NewIndex("text", func(s string) string { return s }).Unique()
-	byLength = table.NewIndex("length", func(s string) int { return len(s) })
+	byLength = table.NewIndex("length", func(s string) int64 { return int64(len(s)) })
 )
 
 const (
@@ -49,10 +49,10 @@ const (
 
 func TestStoredFormat(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) { // its time starts in 2000
-		both, err := table.Open[int](t.Context(), s, "t", byText, byLength)
+		both, err := table.Open[int64](t.Context(), s, "t", byText, byLength)
 		require.NoError(t, err)
-		require.NoError(t, errorOf(both.Add(t.Context(), func(int) string { return "ab" })))
-		one, err := table.Open[int](t.Context(), s, "t", byText)
+		require.NoError(t, errorOf(both.Add(t.Context(), func(int64) string { return "ab" })))
+		one, err := table.Open[int64](t.Context(), s, "t", byText)
 		require.NoError(t, err)
 		require.NoError(t, one.SetFor(t.Context(), 7, "c", time.Second))
 
@@ -99,7 +99,7 @@ func FuzzStoredTable(f *testing.F) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
-		texts, err := table.Open[int](ctx, s, "t", byText)
+		texts, err := table.Open[int64](ctx, s, "t", byText)
 		if err == nil {
 			for _, q := range []table.Query{texts.ByKey(), byText, byText.Equal("ab").Reverse()} {
 				_, _, _ = texts.First(ctx, q)
@@ -107,7 +107,7 @@ func FuzzStoredTable(f *testing.F) {
 				_, _ = texts.Count(ctx, q)
 			}
 			_ = texts.Set(ctx, 2, "ab")
-			_, _ = texts.Add(ctx, func(int) string { return "d" })
+			_, _ = texts.Add(ctx, func(int64) string { return "d" })
 			_, _ = texts.Expire(ctx, 1, time.Hour)
 			_, _ = texts.DropIndex(ctx, "length")
 			_, _ = texts.RemoveRange(ctx, byText)
@@ -120,12 +120,12 @@ func FuzzStoredTable(f *testing.F) {
 func TestLaterFormatIsRejected(t *testing.T) {
 	s := newStore(t, store.Options{})
 	load(t, s, map[string]string{"\x00schema": `{"version":2,"key":7}`}, []string{"\x00"})
-	require.ErrorIs(t, errorOf(table.Open[int, string](t.Context(), s, "t")), table.ErrSchema)
+	require.ErrorIs(t, errorOf(table.Open[int64, string](t.Context(), s, "t")), table.ErrSchema)
 }
 
 func TestOtherDataIsLeftAlone(t *testing.T) {
 	s := newStore(t, store.Options{})
-	texts, err := table.Open[int, string](t.Context(), s, "t")
+	texts, err := table.Open[int64, string](t.Context(), s, "t")
 	require.NoError(t, err)
 	load(t, s, map[string]string{"name": "value"}, nil)
 	require.ErrorIs(t, texts.Set(t.Context(), 1, "a"), table.ErrCorrupt)
@@ -152,11 +152,11 @@ func TestLostRecordsAreAnError(t *testing.T) {
 func TestTableThatCannotBeOpenedCanBeDeleted(t *testing.T) {
 	s := newStore(t, store.Options{})
 	load(t, s, nil, storedMembers)
-	_, err := table.Open[int, string](t.Context(), s, "t")
+	_, err := table.Open[int64, string](t.Context(), s, "t")
 	require.ErrorIs(t, err, table.ErrCorrupt)
 	require.ErrorContains(t, err, orderKey, "the error must name the key to delete")
 	require.NoError(t, errorOf(s.Delete(t.Context(), orderKey)))
-	require.NoError(t, errorOf(table.Open[int, string](t.Context(), s, "t")))
+	require.NoError(t, errorOf(table.Open[int64, string](t.Context(), s, "t")))
 }
 
 func TestOpenRebuildsLostIndexes(t *testing.T) {

@@ -72,7 +72,7 @@ func openError[V any](t *testing.T, s *store.Store, accept string) error {
 // forgetTypes rewrites the schema of the table with the given keys as an older version of the package does.
 func forgetTypes(t *testing.T, s *store.Store, keys []string) {
 	t.Helper()
-	hash := types.NewHash[string, []byte](s, keys[0])
+	hash := types.NewHash[string, string](s, keys[0])
 	raw, _, err := hash.Get(t.Context(), "\x00schema")
 	require.NoError(t, err)
 	var schema struct {
@@ -81,18 +81,60 @@ func forgetTypes(t *testing.T, s *store.Store, keys []string) {
 		Indexes json.RawMessage `json:"indexes,omitempty"`
 		Next    int             `json:"next"`
 	}
-	require.NoError(t, json.Unmarshal(raw, &schema))
-	raw, err = json.Marshal(schema)
+	require.NoError(t, json.Unmarshal([]byte(raw), &schema))
+	older, err := json.Marshal(schema)
 	require.NoError(t, err)
-	require.NoError(t, errorOf(hash.Set(t.Context(), "\x00schema", raw)))
+	require.NoError(t, errorOf(hash.Set(t.Context(), "\x00schema", string(older))))
 }
 
-// Each record type adds a third of a second to the compilation, so the tests share these where they can.
+// Each pair of a key type and a record type adds a third of a second to the compilation. The tests therefore use int64
+// for integers, and share User, contact, account and these types where they can.
 type (
-	nameOnly     struct{ Name string }
-	mailOnly     struct{ Mail string }
-	nameAndEmail struct{ Name, Email string }
-	nameAndFax   struct{ Name, Fax string }
+	nameOnly   struct{ Name string }
+	nameAndFax struct{ Name, Fax string }
+
+	// A numericName cannot read the name of another type, and no other type can read its name.
+	numericName struct {
+		Name    float64
+		Padding string
+	}
+)
+
+// A newProfile is an oldProfile whose fields have all been renamed.
+type (
+	oldProfile struct {
+		Mail   string
+		Visits int
+		Place  struct{ Zip string }
+	}
+	newProfile struct {
+		Email string   `msgpack:",alias:Mail"`
+		Count int      `msgpack:",alias:Visits"`
+		Home  postcode `msgpack:",alias:Place"`
+	}
+	postcode struct {
+		Code string `msgpack:",alias:Zip"`
+	}
+)
+
+// A newTraveler is an oldTraveler with an additional field in each struct.
+type (
+	oldTraveler struct {
+		Name   string
+		Home   *oldPlace
+		Trips  []oldPlace
+		ByName map[string]oldPlace
+		Office oldPlace `json:",omitzero"`
+	}
+	newTraveler struct {
+		Name, Token string
+		Home        *place
+		Trips       []place
+		ByName      map[string]place
+		Office      place
+	}
+	oldPlace struct{ City string }
+	place    struct{ City, Zip string }
 )
 
 // A status is an enum that has gained text methods.
@@ -106,26 +148,22 @@ func (s *status) UnmarshalText(b []byte) error {
 }
 
 func TestChangedFieldIsNamed(t *testing.T) {
-	type before struct {
-		UserId int
-		Price  int64
-	}
 	type after struct {
-		UserID int
-		Price  int32
+		ID, EMail, Owner, Name string
+		Created                int32
 	}
 	s, warnings := newLoggedStore(t)
-	put(t, s, before{7, 1234567})
+	put(t, s, account{Email: "ada@example.com", Created: 1234567})
 
 	err := openError[after](t, s, "")
 	require.ErrorIs(t, err, table.ErrSchema)
-	require.ErrorContains(t, err, `the field UserId is stored, but table_test.after lacks it`)
-	require.ErrorContains(t, err, `msgpack:"UserId"`)
-	require.ErrorContains(t, err, `the field Price is stored as int64, but is now int32`)
-	require.ErrorContains(t, openError[after](t, s, "UserId"), `add "Price=int32" to Options.Accept`)
+	require.ErrorContains(t, err, `the field Email is stored, but table_test.after lacks it`)
+	require.ErrorContains(t, err, `msgpack:"Email"`)
+	require.ErrorContains(t, err, `the field Created is stored as int64, but is now int32`)
+	require.ErrorContains(t, openError[after](t, s, "Email"), `add "Created=int32" to Options.Accept`)
 
-	require.ErrorContains(t, openError[after](t, s, "Price=int32"), "UserId")
-	require.NoError(t, openError[after](t, s, "UserId Price=int32"))
+	require.ErrorContains(t, openError[after](t, s, "Created=int32"), "Email")
+	require.NoError(t, openError[after](t, s, "Email Created=int32"))
 	require.NotContains(t, err.Error(), "1234567")
 	require.Empty(t, warnings())
 }
@@ -154,21 +192,21 @@ func TestCompatibleChangesAreSilent(t *testing.T) {
 
 func TestTypeOfAnEmptyTableCanChange(t *testing.T) {
 	s, warnings := newLoggedStore(t)
-	put(t, s, mailOnly{"a"})
-	require.NoError(t, errorOf(release(t, s, table.Options[mailOnly]{}).Remove(t.Context(), 1)))
+	put(t, s, nameAndFax{"ada", "1815"})
+	require.NoError(t, errorOf(release(t, s, table.Options[nameAndFax]{}).Remove(t.Context(), 1)))
 	put(t, s, nameOnly{"ada"})
-	require.NoError(t, openError[nameAndEmail](t, s, ""))
+	require.NoError(t, openError[contact](t, s, ""))
 	require.Empty(t, warnings())
 }
 
 func TestRollbackOpens(t *testing.T) {
 	type first = nameOnly
-	type second = nameAndEmail
-	type third struct{ Name, Email, Fax string }
+	type second = contact
+	type third = User
 	s, warnings := newLoggedStore(t)
 	put(t, s, first{"ada"})
 	require.NoError(t, openError[second](t, s, "")) // it never writes
-	put(t, s, third{"ada", "ada@example.com", "1815"})
+	put(t, s, third{Name: "ada", Email: "ada@example.com", Team: "core"})
 
 	require.NoError(t, openError[first](t, s, ""))
 	require.NoError(t, openError[second](t, s, ""))
@@ -177,23 +215,22 @@ func TestRollbackOpens(t *testing.T) {
 }
 
 func TestRollbackOpensBesideUnreadableRecords(t *testing.T) {
-	type first struct{ Price int64 }
-	type second struct{ Price string }
+	type first = nameOnly
+	type second = numericName
 	s, warnings := newLoggedStore(t)
-	put(t, s, first{1})
-	require.NoError(t, openAccepting(t, s, "t", table.Options[second]{}).Set(t.Context(), 1, second{"one"}))
+	put(t, s, first{"one"})
+	require.NoError(t, openAccepting(t, s, "t", table.Options[second]{}).Set(t.Context(), 1, second{Name: 1}))
 	requireBadRecords(t, errorOf2(release(t, s, table.Options[first]{}).Get(t.Context(), 1)), 1)
-	require.Contains(t, warnings(), "the field Price has been stored both as string and as int64")
+	require.Contains(t, warnings(), "the field Name has been stored both as float64 and as string")
 }
 
 func TestReplacedFieldNeedsOneWord(t *testing.T) {
 	type first = nameAndFax
-	type second = nameAndEmail
+	type second = contact
 	ctx := t.Context()
 	s, warnings := newLoggedStore(t)
 	put(t, s, first{"ada", "1815"})
 	require.NotContains(t, openError[second](t, s, "").Error(), "unreadable")
-	byName := table.NewIndex("name", func(r second) string { return r.Name })
 	later := openAccepting(t, s, "t", table.Options[second]{}, byName)
 	require.Equal(t, []int64{1}, keys(t, later, byName))
 	require.ErrorContains(t, openError[second](t, s, ""), `add "Fax" to`, "expected the word to stay necessary")
@@ -217,12 +254,13 @@ func TestReplacedFieldNeedsOneWord(t *testing.T) {
 }
 
 func TestRunningReleaseIndexesRenamedFields(t *testing.T) {
-	type first = mailOnly
+	type first = contact
 	type second struct {
-		Email string `msgpack:",alias:Mail"`
+		Name string
+		Mail string `msgpack:",alias:Email"`
 	}
 	ctx := t.Context()
-	byMail := table.NewIndex("mail", func(r first) string { return r.Mail }).Unique()
+	byMail := table.NewIndex("mail", func(r first) string { return r.Email }).Unique()
 	for name, read := range map[string]func(*table.Table[int64, first]) (first, bool, error){
 		"Get": func(from *table.Table[int64, first]) (first, bool, error) { return from.Get(ctx, 2) },
 		"First": func(from *table.Table[int64, first]) (first, bool, error) {
@@ -233,57 +271,49 @@ func TestRunningReleaseIndexesRenamedFields(t *testing.T) {
 		s := newStore(t, store.Options{})
 		running, err := table.Open[int64](ctx, s, "t", byMail)
 		require.NoError(t, err)
-		require.NoError(t, running.Set(ctx, 1, first{"ada"}))
-		require.NoError(t, release(t, s, table.Options[second]{}).Set(ctx, 2, second{"alan"}))
+		require.NoError(t, running.Set(ctx, 1, first{Email: "ada"}))
+		require.NoError(t, release(t, s, table.Options[second]{}).Set(ctx, 2, second{Mail: "alan"}))
 
 		record, _, err := read(running)
 		require.NoError(t, err, name)
-		require.Equal(t, first{"alan"}, record, name)
-		requireDuplicate(t, running.Set(ctx, 3, first{"alan"}), "mail", 2)
+		require.Equal(t, first{Email: "alan"}, record, name)
+		requireDuplicate(t, running.Set(ctx, 3, first{Email: "alan"}), "mail", 2)
 		require.NoError(t, errorOf(table.Open[int64](ctx, s, "t", byMail)))
 	}
 }
 
 func TestDroppedAliasIsNoRollback(t *testing.T) {
-	type oldPlace struct{ Zip string }
-	type place struct {
-		Code string `msgpack:",alias:Zip"`
-	}
-	type first struct {
-		Mail  string
-		Place oldPlace
-	}
-	old := first{"ada@example.com", oldPlace{"W1"}}
+	old := oldProfile{Mail: "ada@example.com"}
+	old.Place.Zip = "W1"
 	for _, writes := range []bool{false, true} {
 		s := newStore(t, store.Options{})
 		put(t, s, old)
-		{
-			type user struct {
-				Email string `msgpack:",alias:Mail"`
-				Home  place  `msgpack:",alias:Place"`
-			}
-			aliased := release(t, s, table.Options[user]{})
-			if writes {
-				require.NoError(t, aliased.Set(t.Context(), 2, user{}))
-			}
-			require.Equal(t, user{"ada@example.com", place{"W1"}}, get(t, release(t, s, table.Options[user]{})))
+		aliased := release(t, s, table.Options[newProfile]{})
+		if writes {
+			require.NoError(t, aliased.Set(t.Context(), 2, newProfile{}))
 		}
+		want := newProfile{Email: "ada@example.com", Home: postcode{"W1"}}
+		require.Equal(t, want, get(t, release(t, s, table.Options[newProfile]{})))
+
+		// These types have the name of the one with all aliases, because the name is part of the fingerprint.
 		{
-			type user struct {
+			type newProfile struct {
 				Email string
-				Home  place `msgpack:",alias:Place"`
+				Count int      `msgpack:",alias:Visits"`
+				Home  postcode `msgpack:",alias:Place"`
 			}
-			require.ErrorContains(t, openError[user](t, s, ""), `give the field Email its tag msgpack:",alias:Mail" again`)
-			require.NoError(t, openError[user](t, s, "Mail"))
+			require.ErrorContains(t, openError[newProfile](t, s, ""), `give the field Email its tag msgpack:",alias:Mail" again`)
+			require.NoError(t, openError[newProfile](t, s, "Mail"))
 		}
 		{
-			type user struct {
+			type newProfile struct {
 				Email string                `msgpack:",alias:Mail"`
+				Count int                   `msgpack:",alias:Visits"`
 				Home  struct{ Code string } `msgpack:",alias:Place"`
 			}
-			require.ErrorContains(t, openError[user](t, s, ""), `add "Place.Zip" to Options.Accept`)
+			require.ErrorContains(t, openError[newProfile](t, s, ""), `add "Place.Zip" to Options.Accept`)
 		}
-		require.Equal(t, old, get(t, release(t, s, table.Options[first]{})))
+		require.Equal(t, old, get(t, release(t, s, table.Options[oldProfile]{})))
 	}
 }
 
@@ -291,35 +321,40 @@ func TestFieldThatWasNeverWrittenCanBeRemoved(t *testing.T) {
 	s := newStore(t, store.Options{})
 	put(t, s, nameOnly{"ada"})
 	require.NoError(t, openError[nameAndFax](t, s, ""))
-	require.NoError(t, openError[nameAndEmail](t, s, ""))
+	require.NoError(t, openError[contact](t, s, ""))
 }
 
 func TestWriterAddsItsTypeToATableThatAnotherHasCreated(t *testing.T) {
 	s := newStore(t, store.Options{Logger: discardLogger})
-	wide := release(t, s, table.Options[nameAndEmail]{})
+	wide := release(t, s, table.Options[contact]{})
 	narrow := release(t, s, table.Options[nameOnly]{})
 	for key := range int64(100) {
 		require.NoError(t, narrow.Set(t.Context(), key, nameOnly{}))
 	}
-	require.NoError(t, wide.Set(t.Context(), 50, nameAndEmail{})) // outside the sample
+	require.NoError(t, wide.Set(t.Context(), 50, contact{})) // outside the sample
 	require.ErrorContains(t, openError[nameAndFax](t, s, ""), "the field Email")
 }
 
 func TestSampleStandsInForMissingTypes(t *testing.T) {
-	type line struct{ Item string }
-	type before struct{ Lines []line }
+	type before = newTraveler
 	s := newStore(t, store.Options{Logger: discardLogger})
-	put(t, s, before{[]line{{"tea"}}})
+	put(t, s, before{Name: "ada", Trips: []place{{"Turin", "10100"}}})
 	keys := []string{recordsKey}
 
 	forgetTypes(t, s, keys)
-	require.ErrorContains(t, openError[struct{ Lines []struct{ Name string } }](t, s, ""), "the field Lines[].Item")
-	err := openError[struct{ Lines string }](t, s, "")
+	require.ErrorContains(t, openError[oldTraveler](t, s, ""), "the field Trips[].Zip")
+	err := openError[numericName](t, s, "")
 	require.ErrorContains(t, err, "1 of 1 sampled records cannot be read")
 	requireBadRecords(t, err, 1)
 
 	// Only the stored types can tell that this one might not read a record.
-	type narrower struct{ Lines [1]line }
+	type narrower struct {
+		Name, Token string
+		Home        *place
+		Trips       [1]place
+		ByName      map[string]place
+		Office      place
+	}
 	require.NoError(t, openError[before](t, s, ""))
 	require.ErrorContains(t, openError[narrower](t, s, ""), "is stored as list")
 
@@ -330,33 +365,33 @@ func TestSampleStandsInForMissingTypes(t *testing.T) {
 }
 
 func TestReorderedKeyIsRejected(t *testing.T) {
-	type before struct{ User, Document int64 }
-	type renamed struct{ User, File int64 }
-	type reordered struct{ Document, User int64 }
+	type before = TeamName
+	type renamed struct{ Team, Member string }
+	type reordered struct{ Name, Team string }
 	s := newStore(t, store.Options{})
 	openEarly, err := table.Open[reordered, string](t.Context(), s, "t")
 	require.NoError(t, err)
 	roles, err := table.Open[before, string](t.Context(), s, "t")
 	require.NoError(t, err)
-	require.NoError(t, roles.Set(t.Context(), before{1, 2}, "owner"))
+	require.NoError(t, roles.Set(t.Context(), before{"core", "ada"}, "owner"))
 
-	require.ErrorIs(t, openEarly.Set(t.Context(), reordered{1, 2}, "guest"), table.ErrSchema)
+	require.ErrorIs(t, openEarly.Set(t.Context(), reordered{"core", "ada"}, "guest"), table.ErrSchema)
 	require.NoError(t, errorOf(table.Open[renamed, string](t.Context(), s, "t")))
 	err = errorOf(table.Open[reordered, string](t.Context(), s, "t"))
 	require.ErrorIs(t, err, table.ErrSchema)
-	require.ErrorContains(t, err, `add "key=Document+User" to Options.Accept`)
+	require.ErrorContains(t, err, `add "key=Name+Team" to Options.Accept`)
 
-	require.NoError(t, errorOf(table.OpenWith[reordered](t.Context(), s, "t", table.Options[string]{Accept: "key=Document+User"})))
-	require.NoError(t, roles.Set(t.Context(), before{1, 3}, "owner"), "the earlier release must keep working")
+	require.NoError(t, errorOf(table.OpenWith[reordered](t.Context(), s, "t", table.Options[string]{Accept: "key=Name+Team"})))
+	require.NoError(t, roles.Set(t.Context(), before{"core", "alan"}, "owner"), "the earlier release must keep working")
 }
 
 func TestNarrowedKeyIsNamed(t *testing.T) {
 	s := newStore(t, store.Options{})
-	numbers := release(t, s, table.Options[string]{})
-	require.NoError(t, numbers.InsertMany(t.Context(), types.Pair[int64, string]{Key: 1}, types.Pair[int64, string]{Key: 1 << 40}))
-	narrow, err := table.Open[int32, string](t.Context(), s, "t")
+	numbers := release(t, s, table.Options[User]{})
+	require.NoError(t, numbers.InsertMany(t.Context(), row{Key: 1}, row{Key: 1 << 40}))
+	narrow, err := table.Open[uint8, User](t.Context(), s, "t")
 	require.NoError(t, err)
-	require.ErrorContains(t, errorOf2(narrow.Page(t.Context(), narrow.ByKey())), "a stored key does not fit the type int32")
+	require.ErrorContains(t, errorOf2(narrow.Page(t.Context(), narrow.ByKey())), "a stored key does not fit the type uint8")
 }
 
 // A gobCodec is a codec that package table does not know.
@@ -385,17 +420,17 @@ func TestChangedCodecIsNamed(t *testing.T) {
 
 	// The text "5" is valid MessagePack for 53.
 	s = newStore(t, store.Options{})
-	put(t, s, 5)
-	require.ErrorContains(t, openError[*int](t, s, ""), "stored with the codec plain")
+	put(t, s, int64(5))
+	require.ErrorContains(t, openError[*int64](t, s, ""), "stored with the codec plain")
 }
 
 func TestFieldsOfAnUnknownCodecAreCompared(t *testing.T) {
-	type before = nameOnly
-	type after = mailOnly
+	type before = nameAndFax
+	type after = nameOnly
 	s := newStore(t, store.Options{})
-	require.NoError(t, release(t, s, table.Options[before]{Codec: gobCodec[before]{}}).Set(t.Context(), 1, before{"a"}))
+	require.NoError(t, release(t, s, table.Options[before]{Codec: gobCodec[before]{}}).Set(t.Context(), 1, before{"ada", "1815"}))
 	_, err := table.OpenWith[int64](t.Context(), s, "t", table.Options[after]{Codec: gobCodec[after]{}})
-	require.ErrorContains(t, err, "the field Name is stored")
+	require.ErrorContains(t, err, "the field Fax is stored")
 }
 
 // A label encodes values that it cannot decode.
@@ -420,20 +455,8 @@ func TestRecordThatCannotBeReadBackIsRejected(t *testing.T) {
 }
 
 func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
-	type oldPlace struct{ City string }
-	type place struct{ City, Zip string }
-	type older struct {
-		Name   string
-		Home   *oldPlace
-		Trips  []oldPlace
-		ByName map[string]oldPlace
-	}
-	type newer struct {
-		Name, Token string
-		Home        *place
-		Trips       []place
-		ByName      map[string]place
-	}
+	type older = oldTraveler
+	type newer = newTraveler
 	for name, codecs := range map[string]struct {
 		older types.Codec[older]
 		newer types.Codec[newer]
@@ -448,7 +471,7 @@ func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
 			later := release(t, s, table.Options[newer]{Codec: codecs.newer})
 			require.NoError(t, later.Set(t.Context(), 1, newer{
 				"ada", `a "secret"`, &place{"London", "W1"}, []place{{"Turin", "10100"}, {"Paris", "75000"}},
-				map[string]place{"work": {"Oxford", "OX1"}, "gone": {"Bath", "BA1"}},
+				map[string]place{"work": {"Oxford", "OX1"}, "gone": {"Bath", "BA1"}}, place{},
 			}))
 			require.NoError(t, earlier.Update(t.Context(), 1, func(o *older) error {
 				o.Name = "Ada"
@@ -459,59 +482,47 @@ func TestUpdateKeepsNestedFieldsOfALaterRelease(t *testing.T) {
 			}))
 			require.Equal(t, newer{
 				"Ada", `a "secret"`, &place{"Soho", "W1"}, []place{{"Rome", ""}, {"Turin", "10100"}},
-				map[string]place{"work": {"Oxford", "OX1"}},
+				map[string]place{"work": {"Oxford", "OX1"}}, place{},
 			}, get(t, later))
 		})
 	}
 }
 
 func TestUpdateKeepsAStructThatSeemsEmpty(t *testing.T) {
-	type older struct {
-		Home struct{ City string } `json:",omitzero"`
-	}
-	type place struct{ City, Zip string }
-	type newer struct{ Home place }
+	type older = oldTraveler
+	type newer = newTraveler
 	s := newStore(t, store.Options{Logger: discardLogger})
 	later := release(t, s, table.Options[newer]{Codec: types.JSON[newer]{}})
-	require.NoError(t, later.Set(t.Context(), 1, newer{place{Zip: "W1"}}))
-	earlier := release(t, s, table.Options[older]{Codec: types.JSON[older]{}, Accept: "Home.Zip"})
+	require.NoError(t, later.Set(t.Context(), 1, newer{Office: place{Zip: "W1"}}))
+	earlier := openAccepting(t, s, "t", table.Options[older]{Codec: types.JSON[older]{}})
 	require.NoError(t, earlier.Update(t.Context(), 1, func(*older) error { return nil }))
-	require.Equal(t, newer{place{Zip: "W1"}}, get(t, later))
+	require.Equal(t, newer{Office: place{Zip: "W1"}}, get(t, later))
 }
 
 func TestUpdateErasesAnExcludedField(t *testing.T) {
-	type account struct{ Name, Token, Other string }
 	type public struct {
 		Name  string
-		Token string `msgpack:"-" json:"-"`
+		Email string `msgpack:"-" json:"-"`
 	}
 	for _, isJSON := range []bool{false, true} {
-		var before table.Options[account]
-		after := table.Options[public]{Accept: "Other"}
+		var before table.Options[User]
+		after := table.Options[public]{Accept: "Team Tags"}
 		if isJSON {
-			before.Codec = types.JSON[account]{}
+			before.Codec = types.JSON[User]{}
 			after.Codec = types.JSON[public]{}
-			after.Accept += " Token"
+			after.Accept += " Email"
 		}
 		s := newStore(t, store.Options{Logger: discardLogger})
-		accounts := release(t, s, before)
-		require.NoError(t, accounts.Set(t.Context(), 1, account{"ada", "secret", "kept"}))
+		u := release(t, s, before)
+		require.NoError(t, u.Set(t.Context(), 1, User{Name: "ada", Email: "secret", Team: "kept"}))
 		require.NoError(t, release(t, s, after).Update(t.Context(), 1, func(*public) error { return nil }))
-		require.Equal(t, account{"ada", "", "kept"}, get(t, accounts))
+		require.Equal(t, User{Name: "ada", Team: "kept"}, get(t, u))
 	}
 }
 
 func TestRollbackReadsRenamedFields(t *testing.T) {
-	type first struct {
-		Visits int
-		Place  struct{ Zip string }
-	}
-	type second struct {
-		Count int `msgpack:",alias:Visits"`
-		Home  struct {
-			Code string `msgpack:",alias:Zip"`
-		} `msgpack:",alias:Place"`
-	}
+	type first = oldProfile
+	type second = newProfile
 	s, warnings := newLoggedStore(t)
 	running := release(t, s, table.Options[first]{})
 	require.NoError(t, running.Set(t.Context(), 1, first{Visits: 1}))
@@ -525,7 +536,8 @@ func TestRollbackReadsRenamedFields(t *testing.T) {
 		})
 	}
 
-	want := first{2, struct{ Zip string }{"W1"}}
+	want := first{Visits: 2}
+	want.Place.Zip = "W1"
 	for changes, err := range watching.Changes(t.Context(), update) {
 		require.NoError(t, err)
 		require.Equal(t, want, *changes[0].New)

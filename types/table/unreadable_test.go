@@ -17,15 +17,11 @@ import (
 // spoil stores records that cannot be decoded as a User, as a program with another type and no indexes would.
 func spoil(t *testing.T, s *store.Store, padding int, ids ...int64) {
 	t.Helper()
-	type other struct {
-		Name    float64
-		Padding string
-	}
-	o := table.Options[other]{Accept: "Name=float64 Team Email Tags records=unreadable"}
+	o := table.Options[numericName]{Accept: "Name=float64 Team Email Tags records=unreadable"}
 	others, err := table.OpenWith[int64](t.Context(), s, "users", o)
 	require.NoError(t, err)
 	for _, id := range ids {
-		require.NoError(t, others.Set(t.Context(), id, other{1.5, strings.Repeat("x", padding)}))
+		require.NoError(t, others.Set(t.Context(), id, numericName{1.5, strings.Repeat("x", padding)}))
 	}
 }
 

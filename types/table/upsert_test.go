@@ -16,9 +16,9 @@ import (
 func TestUpsert(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		ctx := t.Context()
-		counts := release(t, s, table.Options[int]{})
+		counts := release(t, s, table.Options[int64]{})
 		errs := make([]error, 100)
-		increment := func(n *int, exists bool) error {
+		increment := func(n *int64, exists bool) error {
 			*n++
 			if !exists && *n != 1 {
 				return errors.New("a new record is not zero")
@@ -31,14 +31,14 @@ func TestUpsert(t *testing.T) {
 		}
 		wg.Wait()
 		require.NoError(t, errors.Join(errs...))
-		require.Equal(t, len(errs), get(t, counts))
+		require.EqualValues(t, len(errs), get(t, counts))
 
 		require.NoError(t, errorOf(counts.Expire(ctx, 1, time.Second)))
 		require.NoError(t, counts.Upsert(ctx, 1, increment))
 		pass(time.Second)
 		require.NoError(t, counts.Upsert(ctx, 1, increment))
 		pass(time.Hour)
-		require.Equal(t, 1, get(t, counts), "an update keeps the TTL, and an insertion has none")
+		require.EqualValues(t, 1, get(t, counts), "an update keeps the TTL, and an insertion has none")
 	})
 }
 

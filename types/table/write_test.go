@@ -97,17 +97,17 @@ func TestAddGeneratesUnusedKeys(t *testing.T) {
 	require.NoError(t, u.InsertMany(t.Context(), row{Key: 2, Value: user(2)}, row{Key: math.MaxInt64}))
 	require.ErrorIs(t, errorOf(u.Add(t.Context(), user)), store.ErrOverflow)
 
-	small, err := table.Open[int8, bool](t.Context(), s, "small")
+	small, err := table.Open[uint8, User](t.Context(), s, "small")
 	require.NoError(t, err)
-	require.NoError(t, small.Set(t.Context(), 127, true))
-	require.ErrorIs(t, errorOf(small.Add(t.Context(), func(int8) bool { return true })), store.ErrOverflow)
-	named, err := table.Open[string, int](t.Context(), s, "named")
+	require.NoError(t, small.Set(t.Context(), math.MaxUint8, User{}))
+	require.ErrorIs(t, errorOf(small.Add(t.Context(), func(uint8) User { return User{} })), store.ErrOverflow)
+	named, err := table.Open[string, int64](t.Context(), s, "named")
 	require.NoError(t, err)
-	require.ErrorIs(t, errorOf(named.Add(t.Context(), func(string) int { return 1 })), store.ErrOptions)
+	require.ErrorIs(t, errorOf(named.Add(t.Context(), func(string) int64 { return 1 })), store.ErrOptions)
 }
 
 func TestConcurrentUpdatesLoseNothing(t *testing.T) {
-	byCount := table.NewIndex("count", func(n int) int { return n })
+	byCount := table.NewIndex("count", func(n int64) int64 { return n })
 	counts, err := table.Open[string](t.Context(), newStore(t, store.Options{}), "counts", byCount)
 	require.NoError(t, err)
 	require.NoError(t, counts.Set(t.Context(), "a", 0))
@@ -116,7 +116,7 @@ func TestConcurrentUpdatesLoseNothing(t *testing.T) {
 	for g := range errs {
 		wg.Go(func() {
 			for range 500 {
-				errs[g] = errors.Join(errs[g], counts.Update(t.Context(), "a", func(n *int) error { *n++; return nil }))
+				errs[g] = errors.Join(errs[g], counts.Update(t.Context(), "a", func(n *int64) error { *n++; return nil }))
 				errs[g] = errors.Join(errs[g], errorOf2(counts.First(t.Context(), byCount)))
 			}
 		})
@@ -237,31 +237,30 @@ func TestUpdateKeepsTheFieldsOfALaterRelease(t *testing.T) {
 	require.Equal(t, User{Team: "core", Email: "ada@example.com"}, got.Value, "only the known fields must be cleared")
 }
 
-// secondsCodec stores times to the second, and panics on the zero time.
-type secondsCodec struct{}
+// lowerCodec stores strings in lower case, and panics on the empty string.
+type lowerCodec struct{}
 
-func (secondsCodec) Append(dst []byte, t time.Time) ([]byte, error) {
-	if t.IsZero() {
+func (lowerCodec) Append(dst []byte, s string) ([]byte, error) {
+	if s == "" {
 		panic("top secret")
 	}
-	return t.AppendFormat(dst, time.RFC3339), nil
+	return append(dst, strings.ToLower(s)...), nil
 }
 
-func (secondsCodec) Decode(b []byte) (time.Time, error) { return time.Parse(time.RFC3339, string(b)) }
+func (lowerCodec) Decode(b []byte) (string, error) { return string(b), nil }
 
 func TestIndexesSeeRecordsAsTheyAreStored(t *testing.T) {
 	s := newStore(t, store.Options{})
-	byTime := table.NewIndex("time", func(t time.Time) time.Time { return t })
-	options := table.Options[time.Time]{Prefix: "shop:", Codec: secondsCodec{}}
-	times, err := table.OpenWith[int](t.Context(), s, "a}%", options, byTime)
+	options := table.Options[string]{Prefix: "shop:", Codec: lowerCodec{}}
+	texts, err := table.OpenWith[int64](t.Context(), s, "a}%", options, byText)
 	require.NoError(t, err)
-	require.Equal(t, []string{"shop:reside:table:{a%7D%25}:records", "shop:reside:table:{a%7D%25}:order"}, times.Keys())
+	require.Equal(t, []string{"shop:reside:table:{a%7D%25}:records", "shop:reside:table:{a%7D%25}:order"}, texts.Keys())
 
-	require.NoError(t, times.Set(t.Context(), 1, time.Unix(100, 5)))
-	require.Equal(t, []int{1}, keys(t, times, byTime.Equal(time.Unix(100, 0))))
-	require.NoError(t, errorOf(table.OpenWith[int](t.Context(), s, "a}%", options, byTime)))
+	require.NoError(t, texts.Set(t.Context(), 1, "Ada"))
+	require.Equal(t, []int64{1}, keys(t, texts, byText.Equal("ada")))
+	require.NoError(t, errorOf(table.OpenWith[int64](t.Context(), s, "a}%", options, byText)))
 
-	err = times.Set(t.Context(), 2, time.Time{})
+	err = texts.Set(t.Context(), 2, "")
 	require.ErrorIs(t, err, types.ErrEncode)
 	require.NotContains(t, err.Error(), "secret")
 }
@@ -284,7 +283,7 @@ func TestReserveIDs(t *testing.T) {
 	require.EqualValues(t, 101, add())
 
 	require.ErrorIs(t, u.ReserveIDs(ctx, math.MaxInt64), store.ErrOverflow)
-	names, err := table.Open[string, int](ctx, s, "names")
+	names, err := table.Open[string, int64](ctx, s, "names")
 	require.NoError(t, err)
 	require.ErrorIs(t, names.ReserveIDs(ctx, "a"), store.ErrOptions)
 }
@@ -304,7 +303,7 @@ func TestAddDoesNotReuseTheKeyOfAnExpiredRecord(t *testing.T) {
 
 func TestRemovalOfOtherKeysLeavesNoCounter(t *testing.T) {
 	s := newStore(t, store.Options{})
-	pairs, err := table.Open[[2]byte, int](t.Context(), s, "t")
+	pairs, err := table.Open[[2]byte, int64](t.Context(), s, "t")
 	require.NoError(t, err)
 	key := [2]byte{0x81, 7} // the encoding of the integer 7
 	require.NoError(t, pairs.Set(t.Context(), key, 1))
