@@ -95,7 +95,7 @@ func TestInvalidJobChangesNothing(t *testing.T) {
 			require.ErrorIs(t, err, store.ErrOptions)
 		}
 		requireNoKeys(t, s)
-		require.NoError(t, types.NewString[int](s, q.untyped.keys[metaKey]).Set(t.Context(), 1))
+		require.NoError(t, types.NewString[string](s, q.untyped.keys[metaKey]).Set(t.Context(), "1"))
 		_, err := q.AddWith(t.Context(), 1, JobOptions{Timeout: math.MaxInt64})
 		require.ErrorIs(t, err, store.ErrWrongType)
 		requireStats(t, q, Stats{})

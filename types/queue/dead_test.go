@@ -101,7 +101,7 @@ func TestUndecodableJobs(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, New[string](s, "q", Options{}), "text")
-		_, err := types.NewList[string](s, q.untyped.keys[readyKey]).PushBack(t.Context(), "corrupt")
+		_, err := types.NewList[[]byte](s, q.untyped.keys[readyKey]).PushBack(t.Context(), []byte("corrupt"))
 		require.NoError(t, err)
 		add(t, q, 2)
 		var got recorder[int]
@@ -148,9 +148,9 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 
 func TestDecodeErrorNamesJobAndField(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
-		q := New[struct{ To string }](s, "q", Options{MaxAttempts: 2})
-		start(t, q, 1, recordValues(new(recorder[struct{ To string }])))
+		id := add(t, New[any](s, "q", Options{}), any(struct{ To []int }{[]int{1}}))
+		q := New[mail](s, "q", Options{MaxAttempts: 2})
+		start(t, q, 1, recordValues(new(recorder[mail])))
 		pass(decodeGrace + 10*time.Minute)
 		requireStats(t, q, Stats{Dead: 1})
 		for d, err := range q.Dead(t.Context()) {

@@ -82,7 +82,7 @@ func TestDefaultLogHasUndecodableJobAfterDeployment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
 		add(t, New[string](s, "mail", Options{}), "hunter2")
-		start(t, New[struct{ To int }](s, "mail", Options{}), 1, func(context.Context, Job[struct{ To int }]) error { return nil })
+		start(t, New[mail](s, "mail", Options{}), 1, func(context.Context, Job[mail]) error { return nil })
 		pass(routineUndecodable)
 		require.Empty(t, log.String())
 		pass(2 * time.Minute)

@@ -138,3 +138,6 @@ func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 		r.results = []result{other.expired(reply.expired[0], true)}
 	}
 }
+
+// A mail is the value of the tests that need a struct. They share it, because each type of Queue slows the compilation.
+type mail struct{ To string }

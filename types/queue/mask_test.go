@@ -23,8 +23,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-func packedJob[T any](t testing.TB, v T) *stored {
-	payload, err := marshal.Default[T]{}.Append(nil, v)
+func packedJob(t testing.TB, v any) *stored {
+	payload, err := marshal.Default[any]{}.Append(nil, v)
 	require.NoError(t, err)
 	return &stored{payload: string(payload)}
 }

@@ -69,8 +69,8 @@ func TestModel(t *testing.T) {
 				MaxAttempts: modelAttempts, MaxDead: modelMaxDead, MaxDeadAge: modelDeadAge, Lease: modelLease,
 				Backoff: func(int) time.Duration { return modelBackoff },
 			})
-			other := types.NewString[int](s, "other") // fills the store even if the queue is empty
-			require.NoError(t, other.Set(t.Context(), 1))
+			other := types.NewString[string](s, "other") // fills the store even if the queue is empty
+			require.NoError(t, other.Set(t.Context(), "1"))
 			operations := []func(){
 				m.add, m.add, m.add, m.add, m.claim, m.claim, m.claim, m.finish, m.finish, m.finish, m.finish, m.finish,
 				m.renew, m.cancel, m.requeue, m.sweep, m.advance, m.advance, m.toggle,

@@ -20,7 +20,7 @@ func TestFullStoreUsesNoAttempts(t *testing.T) {
 		s.SetMaxMemory(1, store.NoEviction)
 		start(t, q, 1, func(context.Context, Job[int]) error {
 			// The handler's own context would let the write exceed the limit.
-			if err := types.NewString[int](s, "result").Set(t.Context(), 1); err != nil {
+			if err := types.NewString[string](s, "result").Set(t.Context(), "1"); err != nil {
 				return fmt.Errorf("save: %w", err)
 			}
 			return nil

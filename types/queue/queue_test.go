@@ -125,13 +125,13 @@ func TestStoredFormat(t *testing.T) {
 			return nil
 		})
 		const p = "queue:{a%7D%25}:"
-		_, err1 := types.NewList[string](s, p+"ready").PushBack(t.Context(), "a 0 2 v a")
+		_, err1 := types.NewList[[]byte](s, p+"ready").PushBack(t.Context(), []byte("a 0 2 v a"))
 		_, err2 := types.NewHash[string, string](s, p+"running").Set(t.Context(), "lease", "c 1 3 c")
 		require.NoError(t, errors.Join(err1, err2))
 		for key, member := range map[string]string{
 			"scheduled": "b 4 1 ", "leases": "lease", "dead": `d 7 4 9 "an\nerror"` + "\nd\n",
 		} {
-			_, err := types.NewZSet[string](s, p+key).Add(t.Context(), member, 0)
+			_, err := types.NewZSet[[]byte](s, p+key).Add(t.Context(), []byte(member), 0)
 			require.NoError(t, err)
 		}
 		pass(pollInterval + 2*q.untyped.opts.Lease) // the delay after the second failed attempt
@@ -185,10 +185,9 @@ func roundTrip[T any](t *testing.T, q *Queue[T], v T) T {
 
 func TestEncodings(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		type point struct{ X, Y int }
-		require.Equal(t, point{1, 2}, roundTrip(t, New[point](s, "q", Options{}), point{1, 2}))
-		require.Equal(t, &point{1, 2}, roundTrip(t, New[*point](s, "q", Options{}), &point{1, 2}))
-		require.Nil(t, roundTrip(t, New[*point](s, "q", Options{}), nil))
+		require.Equal(t, mail{"ada"}, roundTrip(t, New[mail](s, "q", Options{}), mail{"ada"}))
+		require.Equal(t, &mail{"ada"}, roundTrip(t, New[*mail](s, "q", Options{}), &mail{"ada"}))
+		require.Nil(t, roundTrip(t, New[*mail](s, "q", Options{}), nil))
 		require.Equal(t, []byte{0, ' ', 255}, roundTrip(t, New[[]byte](s, "q", Options{}), []byte{0, ' ', 255}))
 		require.Equal(t, "text", roundTrip(t, New[any](s, "q", Options{}), "text"))
 		custom := NewCodec(s, "q", upperCodec{}, Options{})
@@ -197,7 +196,7 @@ func TestEncodings(t *testing.T) {
 		_, err := custom.Add(t.Context(), "secret")
 		require.ErrorIs(t, err, types.ErrEncode)
 		require.NotContains(t, err.Error(), "secret")
-		_, err = New[chan int](s, "q", Options{}).Add(t.Context(), make(chan int))
+		_, err = New[any](s, "q", Options{}).Add(t.Context(), make(chan int))
 		require.ErrorIs(t, err, types.ErrEncode)
 		requireNoKeys(t, s)
 	})

@@ -167,7 +167,6 @@ func TestJobsThatExpireTogetherAreSpread(t *testing.T) {
 func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 	var log logWriter
 	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
-		type mail struct{ To string }
 		q := New[mail](s, "invoices", Options{MaxAttempts: 2, Backoff: func(int) time.Duration { return time.Hour }})
 		id := addWith(t, q, mail{"ada@example.com"}, JobOptions{UniqueID: "order-77"})
 		start(t, q, 1, func(_ context.Context, job Job[mail]) error {
@@ -192,7 +191,7 @@ func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 
 func TestMask(t *testing.T) {
 	type order struct{ User, Mail, Note string }
-	payload, err := marshal.Default[order]{}.Append(nil, order{"ada", "ada@example.com", "my card was declined, Zoë"})
+	payload, err := marshal.Default[any]{}.Append(nil, order{"ada", "ada@example.com", "my card was declined, Zoë"})
 	require.NoError(t, err)
 	for text, want := range map[string]string{
 		"card declined":                   "card declined",
