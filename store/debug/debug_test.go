@@ -162,9 +162,9 @@ func (idleRemote) Close() {}
 func TestCachesAreListedByName(t *testing.T) {
 	remote := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: engine.New(engine.Options{}), Remote: idleRemote{}}))
 	for _, s := range []*store.Store{store.New(store.Options{}), remote} {
-		c, err := types.NewCache(s, types.CacheOptions[int, int]{Name: "users<b>"})
+		c, err := types.NewCache(s, types.CacheOptions[int, time.Time]{Name: "users<b>"})
 		require.NoError(t, err)
-		require.Contains(t, get(t, newHandler(t, s, Options{}), ""), "users&lt;b&gt;</strong> Cache[int, int]")
+		require.Contains(t, get(t, newHandler(t, s, Options{}), ""), "users&lt;b&gt;</strong> Cache[int, time.Time]")
 		require.NoError(t, c.Close())
 		require.NoError(t, s.Close())
 	}

@@ -26,7 +26,7 @@ func TestSearchFindsWhatJobsShow(t *testing.T) {
 	const id = "f81d4fae-7dec-11d0-a765-00a0c91e6bf6"
 	const binaryID = "919108f7-52d1-4320-9bac-f847db4148a8"
 	s := newStore(t, store.Options{})
-	q := queue.New[order](s, "q", queue.Options{})
+	q := queue.New[any](s, "q", queue.Options{})
 	value := order{
 		OrderID: 48207, Total: 19.99, Placed: time.Date(2026, 3, 14, 12, 0, 0, 0, time.UTC),
 		ID: uuid.MustParse(id), Binary: uuid.MustParse(binaryID), Body: []byte(`{"a":"b"}`), Note: `a "c"`,

@@ -19,6 +19,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/handles"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -120,7 +121,7 @@ func TestShowsTTLsAndHidesExpiredData(t *testing.T) {
 		must(hash.Set(ctx, "lasting", "v"))
 		must(hash.ExpireFields(ctx, time.Second, 0, "brief"))
 		must(hash.ExpireFields(ctx, time.Hour, 0, "lasting"))
-		require.NoError(t, types.NewString[int](s, "brief").SetFor(ctx, 1, time.Second))
+		require.NoError(t, types.NewString[string](s, "brief").SetFor(ctx, "1", time.Second))
 		must(hash.Expire(ctx, 50*time.Hour))
 		require.Regexp(t, "brief string .* 1 s hash hash .* 2 d 2 h", plain(get(t, h, "?page=keys")))
 
@@ -226,7 +227,8 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 		must(types.NewHash[string, string](s, "hash").Set(ctx, text, text))
 	}
 	for i, text := range hostile {
-		must(types.NewHash[int, [][]byte](s, "hash").Set(ctx, i, [][]byte{[]byte(text)}))
+		packed := must(msgpack.AppendValue(nil, [][]byte{[]byte(text)}, msgpack.Store))
+		must(types.NewHash[string, string](s, "hash").Set(ctx, strconv.Itoa(i), string(packed)))
 	}
 	q := queue.New[string](s, hostile[0], queue.Options{Prefix: hostile[1]})
 	for _, text := range hostile {

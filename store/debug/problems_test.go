@@ -242,8 +242,8 @@ func TestLoaderIsJudgedByRecentLoads(t *testing.T) {
 		t.Cleanup(func() { _ = remote.Close() })
 		for _, s := range []*store.Store{newStore(t, store.Options{}), remote} {
 			var result error
-			c := must(types.NewCache(s, types.CacheOptions[int, int]{Name: "users",
-				Load: func(context.Context, int) (int, bool, error) { return 0, true, result }}))
+			c := must(types.NewCache(s, types.CacheOptions[int, time.Time]{Name: "users",
+				Load: func(context.Context, int) (time.Time, bool, error) { return time.Time{}, true, result }}))
 			h := newHandler(t, s, Options{})
 			key := 0
 			after := func(loads int, err error) string {

@@ -65,12 +65,12 @@ func TestQueuePagesShowEachState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newStore(t, store.Options{})
 		h := newHandler(t, s, showAll)
-		q := queue.New[email](s, "emails", queue.Options{Backoff: func(int) time.Duration { return time.Hour }})
+		q := queue.New[any](s, "emails", queue.Options{Backoff: func(int) time.Duration { return time.Hour }})
 		dead := must(q.AddWith(ctx, email{"dead@example.com", 1},
 			queue.JobOptions{UniqueID: "order-1", Headers: map[string]string{"request": "r-17"}}))
 		retried, running := must(q.Add(ctx, email{"retry", 2})), must(q.Add(ctx, email{"hang", 3}))
-		work(t, q, func(_ context.Context, j queue.Job[email]) error {
-			switch j.Value.To {
+		work(t, q, func(_ context.Context, j queue.Job[any]) error {
+			switch j.Value.(map[string]any)["To"] {
 			case "hang":
 				<-ctx.Done()
 			case "retry":

@@ -36,7 +36,7 @@ func typedCalls(ctx context.Context, s *store.Store) []func() {
 		func() { must(types.GetMany[string](ctx, s, "string", "string")) },
 		func() { must(str.Delete(ctx)) },
 		func() { must(n.Incr(ctx)) },
-		func() { _, _, _ = types.NewString[int](s, "counter").Get(ctx) },
+		func() { _, _, _ = types.NewString[int64](s, "counter").Get(ctx) },
 		func() { must(hash.Set(ctx, "f", 1)) },
 		func() { must(hash.Add(ctx, "f", 1)) },
 		func() { _, _, _ = hash.Get(ctx, "f") },
