@@ -60,7 +60,7 @@ func TestBackupWithExpiredKeysIsBase(t *testing.T) {
 	sh := newShell(t)
 	s := openArchived(sh, pastClock())
 	for i := range 20_000 {
-		require.NoError(t, types.NewString[int](s.Store, fmt.Sprint("session:", i)).SetFor(t.Context(), i, time.Hour))
+		require.NoError(t, types.NewString[string](s.Store, fmt.Sprint("session:", i)).SetFor(t.Context(), fmt.Sprint(i), time.Hour))
 	}
 	sh.requireOutput(0, "backup data monday", "position 20000")
 	s.set("tuesday")

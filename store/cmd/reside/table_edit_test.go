@@ -113,20 +113,19 @@ func TestTableImportRefusesAnExportThatIsCutShort(t *testing.T) {
 
 func TestTableImportRefusesOtherKeys(t *testing.T) {
 	sh := newShell(t)
-	type userFirst struct{ User, Team int }
-	type teamFirst struct{ Team, User int }
-	inTable(sh, "a", nil, func(a *table.Table[userFirst, string]) {
-		require.NoError(t, a.Set(t.Context(), userFirst{1, 2}, "owner"))
+	type nameCity struct{ Name, City string }
+	inTable(sh, "a", nil, func(a *table.Table[cityName, string]) {
+		require.NoError(t, a.Set(t.Context(), cityName{"Bern", "Ada"}, "owner"))
 	})
-	inTable(sh, "b", nil, func(b *table.Table[teamFirst, string]) {
-		require.NoError(t, b.Set(t.Context(), teamFirst{3, 4}, "owner"))
+	inTable(sh, "b", nil, func(b *table.Table[nameCity, string]) {
+		require.NoError(t, b.Set(t.Context(), nameCity{"Bo", "Oslo"}, "owner"))
 	})
 	sh.stdin = sh.ok("table export data a")
-	sh.requireOutput(3, "table import data b -", "has keys of (User int, Team int), but this one has (Team int, User int)")
+	sh.requireOutput(3, "table import data b -", "has keys of (City string, Name string), but this one has (Name string, City string)")
 	sh.requireOutput(0, "table import data b - --allow-mismatch", "1 record written")
 
 	sh.stdin = `{"key":{"$key":"/w=="},"value":"x"}`
-	sh.requireOutput(3, "table import data b -", "the key is not one of (Team int, User int)")
+	sh.requireOutput(3, "table import data b -", "the key is not one of (Name string, City string)")
 }
 
 func TestTableImportRefusesOtherInput(t *testing.T) {
@@ -220,9 +219,9 @@ func TestTableFindDoesNotDenyAPendingRecord(t *testing.T) {
 
 func TestTableFindTakesADateForItsWholeDay(t *testing.T) {
 	sh := newShell(t)
-	inTable(sh, "events", nil, func(events *table.Table[time.Time, int]) {
+	inTable(sh, "events", nil, func(events *table.Table[time.Time, customer]) {
 		for i := range 4 { // from noon on the 2nd to midnight on the 4th
-			require.NoError(t, events.Set(t.Context(), time.Date(2026, 12, 2, 12+12*i, 0, 0, 0, time.UTC), i))
+			require.NoError(t, events.Set(t.Context(), time.Date(2026, 12, 2, 12+12*i, 0, 0, 0, time.UTC), customer{}))
 		}
 	})
 	for args, want := range map[string]int{
@@ -233,29 +232,31 @@ func TestTableFindTakesADateForItsWholeDay(t *testing.T) {
 }
 
 func TestTableRefusesBothNamesOfAField(t *testing.T) {
-	type before struct{ Name string }
 	type after struct {
 		FullName string `msgpack:",alias:Name"`
+		Email    string
+		Address  struct{ Street, City string }
 	}
 	sh := newShell(t)
-	setRecord(sh, "users", nil, before{"Ada"})
-	inTable(sh, "users", nil, func(users *table.Table[int, after]) { require.NoError(t, users.Set(t.Context(), 2, after{"Bo"})) })
+	setRecord(sh, "users", nil, customer{Name: "Ada"})
+	inTable(sh, "users", nil, func(users *table.Table[int, after]) {
+		require.NoError(t, users.Set(t.Context(), 2, after{FullName: "Bo"}))
+	})
 	sh.requireOutput(2, `table set data users 1 '{"FullName":"New"}'`, "has both Name and FullName")
 	sh.requireOutput(2, `table set data users 2 '{"Name":"New"}'`, "has both FullName and Name")
-	sh.stdin = `{"key":1,"value":{"FullName":"New"}}`
+	sh.stdin = `{"key":1,"value":{"FullName":"New","Email":"","Address":{"Street":"","City":""}}}`
 	sh.ok("table import data users -")
-	requireRecord(sh, "users", nil, after{"New"})
+	requireRecord(sh, "users", nil, after{FullName: "New"})
 }
 
 func TestTableRefusesAnEditWithinATag(t *testing.T) {
-	type record struct{ Extra any }
 	sh := newShell(t)
-	likeTags := record{map[string]any{"$json": "1", "$map": "2"}}
-	for name, codec := range map[string]types.Codec[record]{"$map": nil, "$json": types.JSON[record]{}} {
+	likeTags := product{Attributes: map[string]any{"$json": "1", "$map": "2"}}
+	for name, codec := range map[string]types.Codec[product]{"$map": nil, "$json": types.JSON[product]{}} {
 		setRecord(sh, name, codec, likeTags)
 		line := sh.ok("table get data " + name + " 1")
-		sh.stdin = strings.Replace(line, `{"Extra":{`, `{"Extra":{"new":1,`, 1)
-		sh.requireOutput(3, "table import data "+name+" -", `"Extra": the tag "`+name+`" has other members beside it`)
+		sh.stdin = strings.Replace(line, `"Attributes":{`, `"Attributes":{"new":1,`, 1)
+		sh.requireOutput(3, "table import data "+name+" -", `"Attributes": the tag "`+name+`" has other members beside it`)
 		sh.stdin = line
 		sh.requireOutput(0, "table import data "+name+" -", "1 unchanged")
 	}

@@ -87,8 +87,8 @@ func TestTableReadsADirectoryInUse(t *testing.T) {
 	sh := newShell(t)
 	sh.inStore("data", store.Durability{}, func(s *store.Store) {
 		sh.addCustomers(s, 12)
-		other := must(table.OpenWith[cityName](sh.Context(), s.Select(2), "a}b", table.Options[int]{Prefix: "shop:"}))
-		require.NoError(t, other.Set(sh.Context(), cityName{"Bern", "x"}, 5))
+		other := must(table.OpenWith[cityName](sh.Context(), s.Select(2), "a}b", table.Options[string]{Prefix: "shop:"}))
+		require.NoError(t, other.Set(sh.Context(), cityName{"Bern", "x"}, "5"))
 
 		require.Regexp(t, `^customers: 12 records, [\d.]+ kB, key \(int\), codec msgpack
   unique index email \(string\): 12 values
@@ -146,8 +146,8 @@ func TestTableImportOfAnExportGivesEqualValues(t *testing.T) {
 		Any: map[string]any{"$": map[string]any{"$int": 1.0}, "n": int64(1), "b": []byte("x")}, Empty: []int{},
 	}
 	byText := table.NewIndex("text", func(e everything) string { return e.Text })
-	open := func(s *store.Store) (*table.Table[int64, everything], *table.Table[time.Time, customer], *table.Table[string, string]) {
-		return must(table.Open[int64, everything](ctx, s, "rich", byText)),
+	open := func(s *store.Store) (*table.Table[int, everything], *table.Table[time.Time, customer], *table.Table[string, string]) {
+		return must(table.Open[int, everything](ctx, s, "rich", byText)),
 			must(table.OpenWith[time.Time](ctx, s, "json", table.Options[customer]{Codec: types.JSON[customer]{}})),
 			must(table.OpenWith[string](ctx, s, "custom", table.Options[string]{Codec: reversed{}}))
 	}
@@ -175,7 +175,7 @@ func TestTableImportOfAnExportGivesEqualValues(t *testing.T) {
 		require.Equal(t, []everything{rich}, must(riches.Values(ctx, byText.Equal(rich.Text))))
 		ttl, _, _ := riches.TTL(ctx, -5)
 		require.InDelta(t, time.Hour, ttl, float64(10*time.Minute))
-		require.EqualValues(t, 101, must(riches.Add(ctx, func(int64) everything { return everything{} })))
+		require.EqualValues(t, 101, must(riches.Add(ctx, func(int) everything { return everything{} })))
 		require.Equal(t, []customer{{Name: "<Ada>"}}, must(inJSON.Values(ctx, inJSON.ByKey().Equal(time.Unix(5, 6)))))
 		require.Equal(t, []string{"v"}, must(custom.Values(ctx, custom.ByKey().Equal("\x00\xff"))))
 	})
@@ -307,7 +307,7 @@ func TestTableWritesKeepTheHistoryOfADirectory(t *testing.T) {
 	// A log of this size would get a rewrite, or a snapshot at Close.
 	sh.inStore("data", store.Durability{GrowthPercent: -1}, func(s *store.Store) {
 		for range 65 {
-			require.NoError(t, types.NewString[[]byte](s, "filler").Set(t.Context(), make([]byte, 1<<20)))
+			require.NoError(t, types.NewString[string](s, "filler").Set(t.Context(), strings.Repeat("\x00", 1<<20)))
 		}
 		sh.addCustomers(s, 2)
 	})
