@@ -19,10 +19,11 @@ import (
 // script returns the result of redis.pcall.
 func TestErrorsOfTheStore(t *testing.T) {
 	s := newStore(t, store.Options{})
-	_, err := types.NewList[string](s, "list").PushBack(t.Context(), "a")
-	require.NoError(t, err)
-	require.NoError(t, types.NewString[string](s, "text").Set(t.Context(), "a"))
-	_, err = types.NewStream[string](s, "stream").Add(t.Context(), "a")
+	const create = `
+		redis.call('RPUSH', 'list', 'a')
+		redis.call('SET', 'text', 'a')
+		redis.call('XADD', 'stream', '*', 'a', 'b')`
+	_, err := script.New[any](create).Run(t.Context(), s, nil)
 	require.NoError(t, err)
 	for call, want := range map[string]error{
 		"'GET', 'list'":                                             store.ErrWrongType,
@@ -91,7 +92,7 @@ func TestRunReportsStoreState(t *testing.T) {
 	bridge.Engine(follower).MarkSynced()
 	refuses(follower, store.ErrReplica)
 	full := newStore(t, store.Options{MaxMemory: 100})
-	require.NoError(t, types.NewString[[]byte](full, "big").Set(t.Context(), make([]byte, 1000)))
+	require.NoError(t, types.NewString[string](full, "big").Set(t.Context(), string(make([]byte, 1000))))
 	refuses(full, store.ErrNoMemory)
 
 	s := store.New(store.Options{})

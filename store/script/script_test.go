@@ -99,16 +99,23 @@ func TestResultsOfAnotherType(t *testing.T) {
 func TestArgumentsUseHandleEncoding(t *testing.T) {
 	s := newStore(t, store.Options{})
 	requireRoundTrip(t, s, "text")
-	requireRoundTrip(t, s, []byte{0, 255})
-	requireRoundTrip(t, s, -5)
-	requireRoundTrip(t, s, uint64(math.MaxUint64))
-	requireRoundTrip(t, s, float32(0.1))
 	requireRoundTrip(t, s, 1e100)
-	requireRoundTrip(t, s, true)
 	requireRoundTrip(t, s, time.Minute)
-	requireRoundTrip(t, s, time.Unix(1, 2).UTC())
 	requireRoundTrip(t, s, user{"Ada", 36})
-	requireRoundTrip(t, s, map[string]int{"a": 1})
+
+	// Each type of handle slows the compilation. TestStoredForms in package types shows that handles use these forms.
+	for stored, arg := range map[string]any{
+		"\x00\xff":             []byte{0, 255},
+		"-5":                   -5,
+		"18446744073709551615": uint64(math.MaxUint64),
+		"0.1":                  float32(0.1),
+		"1":                    true,
+		"\x81\xa1a\x01":        map[string]int{"a": 1},
+		"\x01\x00\x00\x00\x0e\xb3,\xc1\x00\x00\x00\x00\x05\xff\xff": time.Unix(1e9, 5).UTC(),
+	} {
+		requireResult(t, stored, "return ARGV[1]", arg)
+	}
+
 	_, err := script.New[int]("return 1").Run(t.Context(), s, nil, make(chan int))
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = script.New[int]("return 1").Run(t.Context(), s, nil, nil)
