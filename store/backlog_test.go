@@ -50,7 +50,7 @@ func exhaustMemory(s *store.Store, d time.Duration) {
 	begin(func() error {
 		return s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {
 			defer time.Sleep(d)
-			return errorOf(types.NewList[[]byte](tx, "large").PushBack(ctx, make([]byte, 2*txMemoryLimit)))
+			return errorOf(types.NewList[string](tx, "large").PushBack(ctx, string(make([]byte, 2*txMemoryLimit))))
 		})
 	})
 }

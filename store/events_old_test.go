@@ -44,7 +44,7 @@ func fill(t *testing.T, s *store.Store) {
 	put(t, s, "string")
 	_, err := types.NewList[string](s, "list").PushBack(ctx, "a", "", "c")
 	require.NoError(t, err)
-	_, err = types.NewSet[int](s, "set").Add(ctx, 3, 1, 2)
+	_, err = types.NewSet[string](s, "set").Add(ctx, "3", "1", "2")
 	require.NoError(t, err)
 	_, err = types.NewZSet[string](s, "zset").AddMany(ctx, types.Scored[string]{Member: "two", Score: 2}, types.Scored[string]{Member: "one", Score: 1.5})
 	require.NoError(t, err)

@@ -62,7 +62,7 @@ func TestEventsOfKeysThatMatch(t *testing.T) {
 	} {
 		s, ctx := newStore(t), t.Context()
 		e := listen(t, s, c.pattern, c.o)
-		_, err := types.NewString[int](s, "a:1").SetWith(ctx, 1, types.SetOptions{Expiry: types.After(time.Hour)})
+		_, err := types.NewString[string](s, "a:1").SetWith(ctx, "1", types.SetOptions{Expiry: types.After(time.Hour)})
 		require.NoError(t, err)
 		put(t, s, "b:1", "a:2")
 		put(t, s.Select(1), "a:1")
@@ -113,7 +113,7 @@ func TestEventsOfTransactions(t *testing.T) {
 			err := s.Update(ctx, func(_ context.Context, tx *store.Tx) error {
 				for k := range keys {
 					key := fmt.Sprint((w*7 + k*5) % 13) // unordered, so that some transactions restart
-					if err := types.NewString[int](tx, key).Set(ctx, w); err != nil {
+					if err := types.NewString[string](tx, key).Set(ctx, fmt.Sprint(w)); err != nil {
 						return err
 					}
 				}
@@ -286,7 +286,7 @@ func TestSubscribeDuringWrites(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if err := types.NewString[int](s, key).Set(ctx, i); err != nil {
+			if err := types.NewString[string](s, key).Set(ctx, fmt.Sprint(i)); err != nil {
 				return err
 			}
 			if ev, err := e.Next(ctx); err != nil || ev.Key != key {
@@ -428,7 +428,7 @@ func TestReadersShareAStream(t *testing.T) {
 	go func() {
 		written <- inParallel(readers, func(r int) error {
 			for i := range each {
-				if err := types.NewString[int](s, fmt.Sprint(r*each+i)).Set(ctx, i); err != nil {
+				if err := types.NewString[string](s, fmt.Sprint(r*each+i)).Set(ctx, fmt.Sprint(i)); err != nil {
 					return err
 				}
 			}

@@ -21,21 +21,21 @@ func heavy(t testing.TB) *store.Store {
 	s := store.New(store.Options{})
 	t.Cleanup(func() { _ = s.Close() })
 	random, value := rand.NewChaCha8([32]byte{7}), make([]byte, 100)
-	next := func() []byte {
+	next := func() string {
 		_, _ = random.Read(value)
-		return value
+		return string(value)
 	}
 	for i := range 100_000 {
-		require.NoError(t, types.NewString[[]byte](s, fmt.Sprint("string:", i)).Set(t.Context(), next()))
-		_, err := types.NewHash[string, []byte](s, fmt.Sprint("hash:", i/10)).Set(t.Context(), fmt.Sprint(i), next())
+		require.NoError(t, types.NewString[string](s, fmt.Sprint("string:", i)).Set(t.Context(), next()))
+		_, err := types.NewHash[string, string](s, fmt.Sprint("hash:", i/10)).Set(t.Context(), fmt.Sprint(i), next())
 		require.NoError(t, err)
-		_, err = types.NewSet[[]byte](s, "big").Add(t.Context(), next()[:50])
+		_, err = types.NewSet[string](s, "big").Add(t.Context(), next()[:50])
 		require.NoError(t, err)
 	}
 	long := make([]byte, 1<<20)
 	for range 60 {
 		_, _ = random.Read(long)
-		_, err := types.NewList[[]byte](s, "long").PushBack(t.Context(), long)
+		_, err := types.NewList[string](s, "long").PushBack(t.Context(), string(long))
 		require.NoError(t, err)
 	}
 	return s

@@ -31,7 +31,7 @@ func filled(t testing.TB) *store.Store {
 		_, err := h.Set(ctx, fmt.Sprint("field ", i), "value")
 		require.NoError(t, err)
 	}
-	_, err = types.NewSet[int](s.Select(3), "set").Add(ctx, 1, 2, 3)
+	_, err = types.NewSet[string](s.Select(3), "set").Add(ctx, "1", "2", "3")
 	require.NoError(t, err)
 	_, err = s.ExpireAt(ctx, "list", time.UnixMilli(4_000_000_000_000))
 	require.NoError(t, err)

@@ -297,8 +297,8 @@ func TestScanEndsWithAnError(t *testing.T) {
 
 func TestSort(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	set := types.NewSet[int](s, "ids")
-	_, err := set.Add(ctx, 3, 1, 2)
+	set := types.NewSet[string](s, "ids")
+	_, err := set.Add(ctx, "3", "1", "2")
 	require.NoError(t, err)
 	put(t, s, "name:1", "name:2")
 	sorted := func(o store.SortOptions) []string {

@@ -176,7 +176,7 @@ func TestAHandlerMayUseAndCloseTheStore(t *testing.T) {
 		var s *store.Store
 		done := make(chan error)
 		s = store.New(store.Options{Logger: slog.New(slog.NewTextHandler(onWrite(func() {
-			done <- errors.Join(types.NewString[int](s, "k").Set(t.Context(), 1), s.Close())
+			done <- errors.Join(types.NewString[string](s, "k").Set(t.Context(), "1"), s.Close())
 		}), nil))})
 		require.Error(t, s.Update(t.Context(), taking(time.Second), "k"))
 		require.NoError(t, <-done)

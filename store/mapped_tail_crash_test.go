@@ -52,7 +52,7 @@ func (m *tailStore) tailPath() string {
 func (m *tailStore) write(n int) {
 	m.clock.now = m.clock.now.Add(time.Second)
 	for range n {
-		_, err := types.NewList[int64](m, fmt.Sprint("list", n)).PushBack(m.t.Context(), m.Position())
+		_, err := types.NewList[int](m, fmt.Sprint("list", n)).PushBack(m.t.Context(), int(m.Position()))
 		require.NoError(m.t, err)
 		m.digests = append(m.digests, digest(m.t, m.Store))
 	}

@@ -37,9 +37,9 @@ func TestOpenPast(t *testing.T) {
 		key := fmt.Sprint("k", random.IntN(10))
 		switch random.IntN(3) {
 		case 0:
-			_, err = types.NewSet[int](s, "set"+key).Add(t.Context(), i)
+			_, err = types.NewSet[string](s, "set"+key).Add(t.Context(), fmt.Sprint(i))
 		case 1:
-			_, err = types.NewString[int](s, key).SetWith(t.Context(), i, types.SetOptions{Expiry: types.After(time.Hour)})
+			_, err = types.NewString[string](s, key).SetWith(t.Context(), fmt.Sprint(i), types.SetOptions{Expiry: types.After(time.Hour)})
 		default:
 			_, err = types.NewList[int](s, "list"+key).PushBack(t.Context(), i, i)
 		}
@@ -117,7 +117,7 @@ func TestOpenPastWithoutLogReportsGap(t *testing.T) {
 	var backup bytes.Buffer
 	_, err = s.Backup(t.Context(), &backup)
 	require.NoError(t, err)
-	require.NoError(t, types.NewString[int](s, "k").Set(t.Context(), 1))
+	require.NoError(t, types.NewString[string](s, "k").Set(t.Context(), "1"))
 	require.NoError(t, s.Save(t.Context()))
 	require.NoError(t, s.Close())
 	for _, from := range []io.Reader{&backup, nil} {

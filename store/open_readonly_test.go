@@ -155,7 +155,7 @@ func TestReadOnlyStoreRejectsWrites(t *testing.T) {
 		return nil, errors.ErrUnsupported
 	}}
 	for name, err := range map[string]error{
-		"Set":            types.NewString[int](s, "k").Set(ctx, 1),
+		"Set":            types.NewString[string](s, "k").Set(ctx, "1"),
 		"Hash.Set":       errorOf(types.NewHash[string, int](s, "hashsaved1").Set(ctx, "field", 7)),
 		"Delete":         errorOf(s.Select(1).Delete(ctx, "zsetsaved")),
 		"Update":         s.Update(ctx, func(context.Context, *store.Tx) error { return nil }),

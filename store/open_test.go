@@ -42,9 +42,9 @@ func fillAll(t testing.TB, s *store.Store, name string) {
 		require.NoError(t, err)
 		_, err = types.NewList[int](s, "list"+name).PushBack(ctx, i, i+1)
 		require.NoError(t, err)
-		_, err = types.NewSet[int](s, "set"+name).Add(ctx, i)
+		_, err = types.NewSet[string](s, "set"+name).Add(ctx, fmt.Sprint(i))
 		require.NoError(t, err)
-		_, err = types.NewZSet[int](s.Select(1), "zset"+name).Add(ctx, i, float64(i))
+		_, err = types.NewZSet[string](s.Select(1), "zset"+name).Add(ctx, fmt.Sprint(i), float64(i))
 		require.NoError(t, err)
 	}
 }

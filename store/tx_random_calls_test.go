@@ -98,7 +98,7 @@ func addTo(ctx context.Context, db store.DB, key string, n int64) (int64, error)
 	case 's':
 		return types.NewCounter(db, key).Add(ctx, n)
 	case 'h':
-		return types.NewHash[string, int64](db, key).Add(ctx, "n", n)
+		return types.NewHash[string, int](db, key).Add(ctx, "n", n)
 	}
 	sum, err := types.NewZSet[string](db, key).Incr(ctx, "n", float64(n))
 	return int64(sum), err
@@ -111,7 +111,9 @@ func readCounters(ctx context.Context, db store.DB, h *history.Transaction, keys
 		case 's':
 			v.N, _, err = types.NewCounter(db, key).Get(ctx)
 		case 'h':
-			v.N, _, err = types.NewHash[string, int64](db, key).Get(ctx, "n")
+			var n int
+			n, _, err = types.NewHash[string, int](db, key).Get(ctx, "n")
+			v.N = int64(n)
 		default:
 			var score float64
 			score, _, err = types.NewZSet[string](db, key).Score(ctx, "n")
@@ -138,7 +140,7 @@ func (w *worker) update(ctx context.Context) error {
 				n, second := addTo(ctx, tx, key, 1-uncommitted)
 				h.Writes, err = append(h.Writes, history.Version{Key: key, N: n}), cmp.Or(err, first, second)
 			}
-			_, failed := types.NewTopic[int](tx, "updates").Publish(ctx, 0)
+			_, failed := types.NewTopic[string](tx, "updates").Publish(ctx, "0")
 			return cmp.Or(err, failed)
 		})
 	})

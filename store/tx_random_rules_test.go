@@ -27,10 +27,10 @@ func (w *worker) claim(ctx context.Context) error {
 	ttl := time.Duration(1+w.rng.IntN(20)) * time.Millisecond
 	take := func(ctx context.Context, tx *store.Tx) (bool, error) {
 		if n%2 == 0 {
-			return types.NewString[int](tx, key).SetWith(ctx, 1, types.SetOptions{If: types.IfAbsent, Expiry: types.After(ttl)})
+			return types.NewString[string](tx, key).SetWith(ctx, "1", types.SetOptions{If: types.IfAbsent, Expiry: types.After(ttl)})
 		}
 		options := types.HSetOptions{If: types.IfAbsent, Expiry: types.After(ttl)}
-		return types.NewHash[int, int](tx, key).SetWith(ctx, options, types.Pair[int, int]{})
+		return types.NewHash[string, int](tx, key).SetWith(ctx, options, types.Pair[string, int]{})
 	}
 
 	return w.transact(ctx, w.s.Select(timeDB).Update, []string{boundsKey, key}, func(ctx context.Context, tx *store.Tx) error {
@@ -69,7 +69,7 @@ const viewedHash = "viewed"
 // readBesideViews holds viewedHash in a View, writes to it, or checks that reading it takes no virtual time.
 func (w *worker) readBesideViews(ctx context.Context) error {
 	s := w.s.Select(timeDB)
-	h := types.NewHash[int, int](s, viewedHash)
+	h := types.NewHash[string, int](s, viewedHash)
 	switch w.rng.IntN(4) {
 	case 0:
 		return w.transact(ctx, s.View, []string{viewedHash}, func(ctx context.Context, tx *store.Tx) error {
@@ -82,13 +82,13 @@ func (w *worker) readBesideViews(ctx context.Context) error {
 			return err
 		})
 	case 1:
-		field := types.Pair[int, int]{Key: largeLen + w.rng.IntN(8)}
+		field := types.Pair[string, int]{Key: fmt.Sprint(largeLen + w.rng.IntN(8))}
 		return errorOf(h.SetWith(ctx, types.HSetOptions{Expiry: types.After(2 * time.Millisecond)}, field))
 	}
 
 	flushed := w.flushed.Load()
 	start := time.Now()
-	_, _, err := h.Get(ctx, largeLen)
+	_, _, err := h.Get(ctx, fmt.Sprint(largeLen))
 	if w.rng.IntN(4) == 0 {
 		_, err = h.Fields(ctx)
 	}

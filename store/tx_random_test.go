@@ -119,7 +119,7 @@ func createRandomTestKeys(t *testing.T, s *store.Store) {
 		}
 	}
 	for i := 0; i < largeLen && err == nil; i++ {
-		_, err = types.NewHash[int, int](s.Select(timeDB), viewedHash).Set(t.Context(), i, i)
+		_, err = types.NewHash[string, int](s.Select(timeDB), viewedHash).Set(t.Context(), fmt.Sprint(i), i)
 	}
 	require.NoError(t, err)
 }

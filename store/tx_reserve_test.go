@@ -77,7 +77,7 @@ func TestWhichCallsWait(t *testing.T) {
 		{"digest", forUpdate, forUpdate, func(ctx context.Context, s *store.Store, _ string) error { return errorOf(s.Digest(ctx)) }},
 		{"publish", never, never, func(ctx context.Context, s *store.Store, key string) error {
 			return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
-				return errorOf(types.NewTopic[int](tx, key).Publish(ctx, 1))
+				return errorOf(types.NewTopic[string](tx, key).Publish(ctx, "1"))
 			})
 		}},
 		{"flush", always, always, func(ctx context.Context, s *store.Store, _ string) error { return s.Flush(ctx) }},

@@ -66,7 +66,7 @@ func TestTxIsRefusedAfterItsEnd(t *testing.T) {
 		kept = tx
 		return nil
 	}))
-	require.ErrorIs(t, types.NewString[int](kept, "a").Set(ctx, 1), store.ErrTxDone)
+	require.ErrorIs(t, types.NewString[string](kept, "a").Set(ctx, "1"), store.ErrTxDone)
 	_, err := kept.Select(1).Delete(ctx, "a")
 	require.ErrorIs(t, err, store.ErrTxDone)
 }
