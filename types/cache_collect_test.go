@@ -17,10 +17,13 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-type (
-	blob        = [100]byte
-	blobOptions = types.CacheOptions[int, *blob]
-)
+// A blob is a cached value. Each of its fields prevents a cache from saving it without a codec.
+type blob struct {
+	Extra any
+	text  string
+}
+
+type blobOptions = types.CacheOptions[int, *blob]
 
 // dropCache creates a cache with one value and drops it. It returns a weak pointer to the value. The cache's loader
 // refers to the cache, as the method of a service that owns a cache does.

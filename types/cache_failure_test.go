@@ -57,14 +57,14 @@ func TestCacheLogsUnseenLoadFailures(t *testing.T) {
 	require.Contains(t, log, `exceeds MaxWeight" cache=users weight=1000`)
 }
 
-// A fragileKey panics when the key 1 is decoded for the second time, which is by the receiver of its invalidation.
-type fragileKey struct{ n byte }
+// A fragilePart of a key panics when 1 is decoded for the second time, which is by the receiver of the invalidation.
+type fragilePart struct{ n byte }
 
 var fragileDecodings int
 
-func (k fragileKey) MarshalBinary() ([]byte, error) { return []byte{k.n}, nil }
+func (k fragilePart) MarshalBinary() ([]byte, error) { return []byte{k.n}, nil }
 
-func (k *fragileKey) UnmarshalBinary(b []byte) error {
+func (k *fragilePart) UnmarshalBinary(b []byte) error {
 	if k.n = b[0]; k.n == 1 {
 		if fragileDecodings++; fragileDecodings%2 == 0 {
 			panic("secret")
@@ -76,11 +76,11 @@ func (k *fragileKey) UnmarshalBinary(b []byte) error {
 func TestCacheInvalidationSurvivesPanic(t *testing.T) {
 	t.Setenv(asynclog.ContainEnv, "1")
 	log := loggedBy(t, func(t *testing.T, s *store.Store) {
-		o := types.CacheOptions[fragileKey, int]{Name: "users", InvalidationTopic: "users"}
+		o := compositeOptions{Name: "users", InvalidationTopic: "users"}
 		sender, peer := cacheOn(t, s, o), cacheOn(t, s, o)
-		for _, key := range []fragileKey{{1}, {2}} {
-			_, _, _ = peer.SetIfAbsent(t.Context(), key, 0, 0)
-			require.NoError(t, sender.Set(t.Context(), key, 1, 0))
+		for _, key := range []compositeKey{{fragile: fragilePart{1}}, {fragile: fragilePart{2}}} {
+			_, _, _ = peer.SetIfAbsent(t.Context(), key, nil, 0)
+			require.NoError(t, sender.Set(t.Context(), key, &employee{}, 0))
 			synctest.Wait()
 			require.Zero(t, peer.Stats().Entries)
 		}
@@ -95,7 +95,7 @@ func TestCacheLogsDroppedInvalidations(t *testing.T) {
 		c := cacheOn(t, s, intOptions{Name: "users", InvalidationTopic: "users", OnRemove: wait})
 		_, _, _ = c.SetIfAbsent(t.Context(), 1, 1, 0)
 		for range 40 {
-			_, err := types.NewTopic[[]byte](s, "users").Publish(t.Context(), make([]byte, 1<<20))
+			_, err := types.NewTopic[string](s, "users").Publish(t.Context(), strings.Repeat("x", 1<<20))
 			require.NoError(t, err)
 			synctest.Wait()
 		}

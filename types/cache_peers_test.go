@@ -103,14 +103,14 @@ func requireInvalidated[K comparable, V any](t *testing.T, a, b K, left int) {
 func TestCacheInvalidationKeys(t *testing.T) {
 	requireInvalidated[string, int](t, "", "a", 1)
 
-	a := compositeKey{"a", "bc", [2]int8{-1, 2}, netip.MustParseAddr("::1"), 0.1, true, time.Time{}}
+	a := compositeKey{"a", "bc", [2]int8{-1, 2}, netip.MustParseAddr("::1"), 0.1, true, time.Time{}, fragilePart{}}
 	b := a
 	b.tenant, b.name = "ab", "c"
 	requireInvalidated[compositeKey, *employee](t, a, b, 1)
 	a.since = time.Now() // the monotonic reading cannot be sent
 	requireInvalidated[compositeKey, *employee](t, a, b, 0)
 
-	_, err := types.NewCache(newStore(t), types.CacheOptions[pointerKey, int]{InvalidationTopic: "t"})
+	_, err := types.NewCache(newStore(t), localOptions{InvalidationTopic: "t"})
 	require.ErrorIs(t, err, store.ErrOptions)
 	require.ErrorContains(t, err, "*int has no encoding")
 }

@@ -239,33 +239,32 @@ func TestCacheRestoresRawJSONOfGo126(t *testing.T) {
 	require.Contains(t, string(saveCache(t, c)), "[]json.RawMessage }] with layout 8696578b827b68ea")
 }
 
-type hiddenText struct{ text string }
+type blobCodec struct{}
 
-type hiddenTextCodec struct{}
-
-func (hiddenTextCodec) Append(b []byte, v hiddenText) ([]byte, error) {
+func (blobCodec) Append(b []byte, v *blob) ([]byte, error) {
 	if v.text == "" {
 		return b, errors.New("empty")
 	}
 	return append(b, v.text...), nil
 }
-func (hiddenTextCodec) Decode(b []byte) (hiddenText, error) { return hiddenText{string(b)}, nil }
+func (blobCodec) Decode(b []byte) (*blob, error) { return &blob{text: string(b)}, nil }
 
 func TestCacheSaveNeedsCodecForLossyTypes(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
-	_, err := cacheOn(t, s, types.CacheOptions[int, hiddenText]{}).Save(ctx, io.Discard)
+	_, err := cacheOn(t, s, blobOptions{}).Save(ctx, io.Discard)
 	require.ErrorContains(t, err, "the field text would be lost")
-	_, err = cacheOn(t, s, types.CacheOptions[string, any]{}).Save(ctx, io.Discard)
+	require.ErrorContains(t, err, "the field Extra has the type interface {}, which is an interface")
 	require.ErrorIs(t, err, store.ErrOptions)
-	_, err = cacheOn(t, s, types.CacheOptions[pointerKey, int]{}).Save(ctx, io.Discard)
+	_, err = cacheOn(t, s, localOptions{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)
+	require.ErrorContains(t, err, "*int has no encoding")
 
-	o := types.CacheOptions[int, hiddenText]{Codec: hiddenTextCodec{}}
+	o := blobOptions{Codec: blobCodec{}}
 	old, c := cacheOn(t, s, o), cacheOn(t, s, o)
-	require.NoError(t, old.Set(ctx, 1, hiddenText{strings.Repeat("x", 100_000)}, 0))
+	require.NoError(t, old.Set(ctx, 1, &blob{text: strings.Repeat("x", 100_000)}, 0))
 	restoreInto(t, c, saveCache(t, old), 0)
 	require.Equal(t, maps.Collect(old.All()), maps.Collect(c.All()))
-	require.NoError(t, old.Set(ctx, 2, hiddenText{}, 0))
+	require.NoError(t, old.Set(ctx, 2, &blob{}, 0))
 	_, err = old.Save(ctx, io.Discard)
 	require.ErrorIs(t, err, types.ErrEncode)
 	require.NoError(t, old.Close())

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"runtime"
-	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -56,9 +55,10 @@ type (
 		tenant, name string
 		id           [2]int8
 		netip.Addr
-		weight float32
-		admin  bool
-		since  time.Time
+		weight  float32
+		admin   bool
+		since   time.Time
+		fragile fragilePart
 	}
 	employee struct {
 		Name  string
@@ -68,7 +68,11 @@ type (
 	compositeOptions = types.CacheOptions[compositeKey, *employee]
 
 	// A pointerKey has no meaning in another process.
-	pointerKey struct{ _ *int }
+	pointerKey struct {
+		id int
+		_  *int
+	}
+	localOptions = types.CacheOptions[pointerKey, any]
 )
 
 func weighValue(_, v int) int64 { return int64(v) }
@@ -76,21 +80,22 @@ func weighValue(_, v int) int64 { return int64(v) }
 func TestCacheIsIndependentOfKeyspace(t *testing.T) {
 	ctx, clock, v := t.Context(), newClock(), &struct{ unencodable chan int }{}
 	s := openStore(t, store.Options{Clock: clock, MaxMemory: 1})
-	c := cacheOn(t, s, types.CacheOptions[string, any]{})
+	c := cacheOn(t, s, localOptions{})
+	key := pointerKey{id: 1}
 	before := s.Stats()
-	require.NoError(t, c.Set(ctx, "k", v, time.Hour))
+	require.NoError(t, c.Set(ctx, key, v, time.Hour))
 	require.Equal(t, before, s.Stats())
 	require.NoError(t, s.FlushAll(ctx))
-	got, _, _ := c.Get(ctx, "k")
+	got, _, _ := c.Get(ctx, key)
 	require.Same(t, v, got)
 	clock.advance(time.Hour)
-	_, ok, _ := c.Get(ctx, "k")
+	_, ok, _ := c.Get(ctx, key)
 	require.False(t, ok)
 
 	require.NoError(t, s.Close())
-	_, _, err := c.Get(ctx, "k")
+	_, _, err := c.Get(ctx, key)
 	require.ErrorIs(t, err, store.ErrClosed)
-	require.ErrorIs(t, c.Set(ctx, "k", v, 0), store.ErrClosed)
+	require.ErrorIs(t, c.Set(ctx, key, v, 0), store.ErrClosed)
 }
 
 // TestCacheMatchesMapModel applies random operations to a cache and to a map with expiration times.
@@ -287,12 +292,12 @@ func TestCacheDoesNotWaitForASlowReader(t *testing.T) {
 func TestCacheReleasesValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
-		c := cacheOn(t, s, types.CacheOptions[string, any]{MaxEntries: 10})
+		c := cacheOn(t, s, localOptions{MaxEntries: 10})
 		var all []weak.Pointer[[100]byte]
 		for k := range 100 {
 			v := new([100]byte)
 			all = append(all, weak.Make(v))
-			require.NoError(t, c.Set(t.Context(), strconv.Itoa(k/2), v, time.Hour))
+			require.NoError(t, c.Set(t.Context(), pointerKey{id: k / 2}, v, time.Hour))
 		}
 		require.NoError(t, s.Close())
 		synctest.Wait()
