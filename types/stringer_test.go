@@ -28,7 +28,7 @@ func TestHandlesPrintTheirKey(t *testing.T) {
 		`types.ZSet[string]("")`:                              types.NewZSet[string](s, ""),
 		`types.Geo[string]("shops")`:                          types.NewGeo[string](s, "shops"),
 		`types.Hash[string,int]("hash")`:                      types.NewHash[string, int](s, "hash"),
-		`types.Struct[struct {}]("user")`:                     types.NewStruct[struct{}](s, "user"),
+		`types.Struct[int]("user")`:                           types.NewStruct[int](s, "user"),
 		`types.Topic[string]("orders")`:                       types.NewTopic[string](s, "orders"),
 		`types.Topics[string]("orders:*")`:                    types.NewTopics[string](s, "orders:*"),
 		`types.String[string]("` + long.Key()[:100] + `...")`: long,

@@ -2,13 +2,10 @@ package types_test
 
 import (
 	"errors"
-	"log/slog"
 	"math"
 	"net"
-	"sync"
 	"testing"
 	"time"
-	"uuid"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,7 +13,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Package internal/test/interop/values compares Struct with go-redis, on every kind of store.
+// Package internal/test/interop/values compares Struct with go-redis, on every kind of store. Package marshal
+// tests more types of fields.
 
 type hashOf[T any] struct {
 	F T `redis:"f"`
@@ -46,60 +44,9 @@ func requireStructRejected[T any](t *testing.T, s *store.Store, message string) 
 func TestStructRejectsTypes(t *testing.T) {
 	s := newStore(t)
 	requireStructRejected[int](t, s, "not a struct")
-	requireStructRejected[struct{}](t, s, "no field")
 	exists, err := types.NewStruct[visitor](s, "k").Exists(t.Context())
 	require.NoError(t, err)
 	require.False(t, exists)
-}
-
-func TestStructStoresNamedTypes(t *testing.T) {
-	type status string
-	type named struct {
-		Status status     `redis:"status"`
-		Month  time.Month `redis:"month"`
-		Level  slog.Level `redis:"level"`
-	}
-	s, ctx := newStore(t), t.Context()
-	want := named{"active", time.March, slog.LevelWarn}
-	require.NoError(t, types.NewStruct[named](s, "k").Set(ctx, want))
-	texts, err := types.NewHash[string, string](s, "k").Values(ctx)
-	require.NoError(t, err)
-	require.Equal(t, []string{"active", "3", "WARN"}, texts)
-	got, _, err := types.NewStruct[named](s, "k").Get(ctx)
-	require.NoError(t, err)
-	require.Equal(t, want, got)
-}
-
-func TestStructStoresUUIDAsText(t *testing.T) {
-	const text = "0192f3a4-5b6c-7d8e-9f01-23456789abcd"
-	s, ctx := newStore(t), t.Context()
-	want := hashOf[uuid.UUID]{uuid.MustParse(text)}
-	h := types.NewStruct[hashOf[uuid.UUID]](s, "k")
-	require.NoError(t, h.Set(ctx, want))
-	require.Equal(t, text, must(types.NewHash[string, string](s, "k").Get(ctx, "f")))
-	require.Equal(t, want, must(h.Get(ctx)))
-
-	// The promoted method would omit Name.
-	type named struct {
-		uuid.UUID
-		Name string
-	}
-	err := types.NewStruct[hashOf[named]](s, "k").Set(ctx, hashOf[named]{named{want.F, "name"}})
-	require.ErrorIs(t, err, types.ErrEncode)
-}
-
-func TestStructNeedsNoTagOnLocks(t *testing.T) {
-	type locked struct {
-		*sync.Mutex
-		_     int
-		Cache []string `redis:"-"`
-		N     int      `redis:"n"`
-	}
-	s, ctx := newStore(t), t.Context()
-	require.NoError(t, types.NewStruct[locked](s, "k").Set(ctx, locked{N: 1}))
-	fields, err := types.NewHash[string, string](s, "k").Fields(ctx)
-	require.NoError(t, err)
-	require.Equal(t, []string{"n"}, fields)
 }
 
 // A fickle is read as an integer, and is written as its value says.
@@ -139,27 +86,28 @@ func TestStructRejectsValuesThatWouldChange(t *testing.T) {
 	require.ErrorIs(t, h.Set(ctx, hashOf[fickle]{1}), errFickle)
 	for _, err := range []error{
 		h.Set(ctx, hashOf[fickle]{1}), h.Set(ctx, hashOf[fickle]{2}), h.Set(ctx, hashOf[fickle]{3}), h.Set(ctx, hashOf[fickle]{4}),
-		types.NewStruct[hashOf[time.Time]](s, "k").Set(ctx, hashOf[time.Time]{time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)}),
 		types.NewStruct[hashOf[net.IP]](s, "k").Set(ctx, hashOf[net.IP]{net.IP("secret")}),
 	} {
 		require.ErrorIs(t, err, types.ErrEncode)
 		require.ErrorContains(t, err, "value: f: ")
 		require.NotContains(t, err.Error(), "secret")
 	}
+	err := types.NewStruct[visitor](s, "k").Set(ctx, visitor{Seen: time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)})
+	require.ErrorIs(t, err, types.ErrEncode)
+	require.ErrorContains(t, err, "value: seen: ")
 	require.ErrorIs(t, errorOf(h.Add(ctx, "f", 1)), types.ErrEncode, "the type has its own text")
-	require.ErrorContains(t, types.NewStruct[hashOf[*int]](s, "k").Set(ctx, hashOf[*int]{}), "all fields are nil")
 	exists, err := h.Exists(ctx)
 	require.NoError(t, err)
 	require.False(t, exists)
 }
 
 func TestStructKeepsInstantOfOffsetWithSeconds(t *testing.T) {
-	h, ctx := types.NewStruct[hashOf[time.Time]](newStore(t), "k"), t.Context()
+	h, ctx := types.NewStruct[visitor](newStore(t), "k"), t.Context()
 	at := time.Date(1880, 1, 1, 0, 0, 0, 0, time.FixedZone("LMT", 3208))
-	require.NoError(t, h.Set(ctx, hashOf[time.Time]{at}))
+	require.NoError(t, h.Set(ctx, visitor{Seen: at}))
 	got, _, err := h.Get(ctx)
 	require.NoError(t, err)
-	require.Equal(t, at.UTC(), got.F)
+	require.Equal(t, at.UTC(), got.Seen)
 }
 
 func TestStructDecodesWithoutLock(t *testing.T) {
