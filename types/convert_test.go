@@ -18,7 +18,7 @@ func TestConvertedHandles(t *testing.T) {
 	requireConverts(t, types.String[int](types.NewString[time.Time](s, "k")), 7)
 	requireConverts(t, types.String[string](types.NewBitmap(s, "k")), "text")
 	requireConverts(t, types.String[string](types.NewString[int](s, "k")), "text")
-	requireConverts(t, types.String[job](types.NewString[string](s, "k")), job{7})
+	requireConverts(t, types.String[job](types.NewString[string](s, "k")), job{ID: 7})
 
 	hash := types.Hash[string, int](types.NewHash[bool, shortID](s, "hash"))
 	require.NoError(t, errorOf(hash.Set(ctx, "f", 7)))

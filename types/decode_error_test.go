@@ -103,7 +103,7 @@ func removingCalls[T comparable](ctx context.Context, m *mixed[T]) map[string]fu
 // with the error.
 func TestPopReturnsDecodableElements(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { checkRemovingCalls(t, 1, 2, 3, 4) })
-	t.Run("structs", func(t *testing.T) { checkRemovingCalls(t, job{1}, job{2}, job{3}, job{4}) })
+	t.Run("structs", func(t *testing.T) { checkRemovingCalls(t, job{ID: 1}, job{ID: 2}, job{ID: 3}, job{ID: 4}) })
 }
 
 func checkRemovingCalls[T comparable](t *testing.T, values ...T) {
@@ -121,7 +121,7 @@ func checkRemovingCalls[T comparable](t *testing.T, values ...T) {
 // TestIteratorsStopAtDecodeError checks that the elements before the undecodable one are yielded.
 func TestIteratorsStopAtDecodeError(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { yieldBefore(t, 1, 2, 3, 4, 5) })
-	t.Run("structs", func(t *testing.T) { yieldBefore(t, job{1}, job{2}, job{3}, job{4}, job{5}) })
+	t.Run("structs", func(t *testing.T) { yieldBefore(t, job{ID: 1}, job{ID: 2}, job{ID: 3}, job{ID: 4}, job{ID: 5}) })
 }
 
 func yieldBefore[T comparable](t *testing.T, a, b, c, d, e T) {

@@ -28,6 +28,6 @@ func TestDecodingAllocatesTheValueAlone(t *testing.T) {
 	requireReadAllocs(t, 6, anOrder()) // three strings, a slice, and two for a map
 
 	hash, ctx := types.NewHash[string, job](newStore(t), "hash"), t.Context()
-	require.NoError(t, errorOf(hash.Set(ctx, "f", job{7})))
+	require.NoError(t, errorOf(hash.Set(ctx, "f", job{ID: 7})))
 	requireMaxAllocs(t, 0, func() { _, _, _ = hash.Get(ctx, "f") })
 }

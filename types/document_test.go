@@ -33,7 +33,7 @@ func TestDocumentChangesParts(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 3, sum)
 	for _, more := range [][]string{{"b", "c"}, nil} {
-		n, err := types.NewDocumentPath[[]string](s, "k", "$.*").Append(ctx, more)
+		n, err := types.NewDocumentPath[any](s, "k", "$.*").Append(ctx, more)
 		require.NoError(t, err)
 		require.EqualValues(t, 3, n)
 	}
@@ -54,16 +54,16 @@ func TestDocumentChangesParts(t *testing.T) {
 
 func TestDocumentAddKeepsIntegers(t *testing.T) {
 	ctx := t.Context()
-	n := types.NewDocument[json.Number](newStore(t), "k")
+	n := types.NewDocument[json.RawMessage](newStore(t), "k")
 	for _, c := range []struct {
 		stored json.Number
 		delta  float64
 		want   json.Number
 	}{{"9007199254740993", 2, "9007199254740995"}, {"1", 0.5, "1.5"}, {"1.0", 1, "2.0"}, {"5000000000000000000", 5e18, "1e19"}} {
-		require.NoError(t, n.Set(ctx, c.stored))
+		require.NoError(t, n.Set(ctx, []byte(c.stored)))
 		sum, err := n.Add(ctx, c.delta)
 		require.NoError(t, err)
-		require.Equal(t, c.want, must(n.Get(ctx)))
+		require.Equal(t, c.want, json.Number(must(n.Get(ctx))))
 		require.Equal(t, fmt.Sprint(c.want.Float64()), fmt.Sprint(sum, nil))
 	}
 }
@@ -71,7 +71,7 @@ func TestDocumentAddKeepsIntegers(t *testing.T) {
 func TestDocumentRejectsIntegersThatItWouldRound(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t)
-	d := types.NewDocument[[]any](s, "k")
+	d := types.NewDocument[any](s, "k")
 	const large = "123456789012345678901234567890"
 	require.NoError(t, d.Set(ctx, []any{large, 1.2345678901234567e20, int64(math.MinInt64), uint64(math.MaxUint64)}))
 
@@ -86,7 +86,7 @@ func TestDocumentRejectsIntegersThatItWouldRound(t *testing.T) {
 
 func TestDocumentTellsNullFromMissing(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	member := types.NewDocumentPath[*int](s, "k", "$.a")
+	member := types.NewDocumentPath[any](s, "k", "$.a")
 	for _, c := range [][2]string{{"", "<nil> false <nil>"}, {"{}", "<nil> false <nil>"}, {`{"a":null}`, "<nil> true <nil>"}} {
 		if c[0] != "" {
 			require.NoError(t, types.NewDocument[json.RawMessage](s, "k").Set(ctx, []byte(c[0])))
@@ -142,7 +142,7 @@ func TestDocumentSetDoesNotCopyLargeDocument(t *testing.T) {
 	testenv.Sequential(t)
 	const size, calls = 1 << 20, 200
 	s := newStore(t)
-	require.NoError(t, types.NewDocument[map[string]int](s, "k").Set(t.Context(), documentOf(size)))
+	require.NoError(t, types.NewDocument[any](s, "k").Set(t.Context(), documentOf(size)))
 	n := types.NewDocumentPath[int](s, "k", "$.n")
 	require.NoError(t, n.Set(t.Context(), 1))
 	allocated := testenv.Allocated(func() {

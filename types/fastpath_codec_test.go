@@ -141,7 +141,7 @@ func TestFastPathsMatchTransactions(t *testing.T) {
 	testenv.Sequential(t)
 	failing, panicking := faultyCodec(func() error { return errNo }), faultyCodec(func() error { panic(errNo) })
 	t.Run("int", compareCodec(nil, -42))
-	t.Run("struct", compareCodec(nil, job{7}))
+	t.Run("struct", compareCodec(nil, job{ID: 7}))
 	t.Run("bytes", compareCodec(nil, []byte("value")))
 	t.Run("custom codec", compareCodec(failing, strings.Repeat("x", 3000)))
 	t.Run("failing codec", compareCodec(failing, unreadable))

@@ -160,9 +160,9 @@ func TestHashAdd(t *testing.T) {
 
 func TestHashOfManyTypes(t *testing.T) {
 	s := newStore(t)
-	hashRoundTrip(t, s, job{3}, job{4})
+	hashRoundTrip(t, s, job{ID: 3}, job{ID: 4})
 	hashRoundTrip(t, s, 7, -1)
-	hashRoundTrip(t, s, 0.25, []byte("bytes"))
+	hashRoundTrip(t, s, "f", []byte("bytes"))
 	hashRoundTrip(t, s, true, shortID(65535))
 }
 

@@ -14,11 +14,6 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-type member struct {
-	Name string `json:"name"`
-	Age  int8   `json:"age"`
-}
-
 func TestJSONThroughRedisCLI(t *testing.T) {
 	program, s, ctx := oracle.LookPath(t, "redis-cli"), newStore(t), t.Context()
 	l, err := resp.Listen("127.0.0.1:0")
@@ -33,21 +28,21 @@ func TestJSONThroughRedisCLI(t *testing.T) {
 		return strings.TrimSuffix(string(out), "\n")
 	}
 
-	_, err = types.NewListCodec(s, "all", types.JSON[member]{}).PushBack(ctx, member{"Zoë <z&z>", 3}, member{})
+	_, err = types.NewListCodec(s, "all", types.JSON[job]{}).PushBack(ctx, job{ID: 3, Name: "Zoë <z&z>"}, job{})
 	require.NoError(t, err)
-	require.Equal(t, `{"name":"Zoë <z&z>","age":3}`+"\n"+`{"name":"","age":0}`, cli("LRANGE", "all", "0", "-1"))
-	cli("SET", "one", `{ "age": 36, "name": "Ada", "new": [] }`)
-	have, _, err := types.NewStringCodec(s, "one", types.JSON[member]{}).Get(ctx)
+	require.Equal(t, `{"id":3,"name":"Zoë <z&z>"}`+"\n"+`{"id":0,"name":""}`, cli("LRANGE", "all", "0", "-1"))
+	cli("SET", "one", `{ "name": "Ada", "id": 36, "new": [] }`)
+	have, _, err := types.NewStringCodec(s, "one", types.JSON[job]{}).Get(ctx)
 	require.NoError(t, err)
-	require.Equal(t, member{"Ada", 36}, have)
+	require.Equal(t, job{ID: 36, Name: "Ada"}, have)
 }
 
 func TestJSONErrorsNameTheCauseAndNoValue(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	raw := types.NewString[string](s, "k")
-	for stored, why := range map[string]string{"": "invalid JSON", `{} 4711`: "invalid JSON", `{"age":4711}`: "cannot be decoded as int8"} {
+	for stored, why := range map[string]string{"": "invalid JSON", `{} 4711`: "invalid JSON", `{"id":4711.5}`: "cannot be decoded as int"} {
 		require.NoError(t, raw.Set(ctx, stored))
-		_, _, err := types.NewStringCodec(s, "k", types.JSON[member]{}).Get(ctx)
+		_, _, err := types.NewStringCodec(s, "k", types.JSON[job]{}).Get(ctx)
 		require.ErrorIs(t, err, types.ErrDecode)
 		require.ErrorContains(t, err, why)
 		require.NotContains(t, err.Error(), "4711")

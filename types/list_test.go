@@ -199,11 +199,10 @@ func TestListPositions(t *testing.T) {
 
 func TestListOfManyTypes(t *testing.T) {
 	s := newStore(t)
-	listRoundTrip(t, s, shortID(65535), shortID(0))
 	listRoundTrip(t, s, -1, 1)
 	listRoundTrip(t, s, "", "text")
 	listRoundTrip(t, s, []byte{}, []byte{0, 255})
-	listRoundTrip(t, s, job{1}, job{})
+	listRoundTrip(t, s, job{ID: 1}, job{})
 	listRoundTrip[any](t, s, map[string]any{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5"}, map[string]any{})
 }
 

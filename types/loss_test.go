@@ -24,7 +24,7 @@ func TestEveryWriteRejectsLossyType(t *testing.T) {
 		"Set":         errorOf(types.NewSet[purse](s, "set").Add(ctx, v)),
 		"ZSet":        errorOf(types.NewZSet[purse](s, "zset").Incr(ctx, v, 1)),
 		"Hash field":  errorOf(types.NewHash[purse, int](s, "fields").Add(ctx, v, 1)),
-		"Stream":      errorOf(types.NewStream[purse](s, "stream").Add(ctx, v)),
+		"Stream":      errorOf(types.NewStream[any](s, "stream").Add(ctx, v)),
 		"Topic":       errorOf(types.NewTopic[purse](s, "topic").Publish(ctx, v)),
 		"BloomFilter": errorOf(types.NewBloomFilter[purse](s, "bloom").Add(ctx, v)),
 	}

@@ -8,11 +8,6 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-type small struct {
-	ID   int
-	Name string
-}
-
 func benchGet[T any](b *testing.B, v T) {
 	s := store.New(store.Options{})
 	ctx := context.Background()
@@ -47,14 +42,14 @@ func BenchmarkPlain(b *testing.B) {
 	b.Run("get/string", func(b *testing.B) { benchGet(b, "hello") })
 	b.Run("get/bytes", func(b *testing.B) { benchGet(b, []byte("hello")) })
 	b.Run("get/int", func(b *testing.B) { benchGet(b, 12345) })
-	b.Run("get/small", func(b *testing.B) { benchGet(b, small{1, "Ada"}) })
+	b.Run("get/small", func(b *testing.B) { benchGet(b, job{ID: 1, Name: "Ada"}) })
 	b.Run("set/string", func(b *testing.B) { benchSet(b, "hello") })
 	b.Run("set/bytes", func(b *testing.B) { benchSet(b, []byte("hello")) })
 	b.Run("set/int", func(b *testing.B) { benchSet(b, 12345) })
-	b.Run("set/small", func(b *testing.B) { benchSet(b, small{1, "Ada"}) })
+	b.Run("set/small", func(b *testing.B) { benchSet(b, job{ID: 1, Name: "Ada"}) })
 	b.Run("made/string", func(b *testing.B) { benchMade(b, "hello") })
 	b.Run("made/int", func(b *testing.B) { benchMade(b, 12345) })
-	b.Run("made/small", func(b *testing.B) { benchMade(b, small{1, "Ada"}) })
+	b.Run("made/small", func(b *testing.B) { benchMade(b, job{ID: 1, Name: "Ada"}) })
 }
 
 // BenchmarkElements repeatedly overwrites one hash field and one sorted set member.

@@ -59,11 +59,11 @@ func TestBatchesDoNotRetainArguments(t *testing.T) {
 
 // TestLongRangeOfStructs reads more encoded values than one pooled buffer holds.
 func TestLongRangeOfStructs(t *testing.T) {
-	var want []member
+	var want []job
 	for i := range 300 {
-		want = append(want, member{Name: fmt.Sprintf("%0*d", 100+i%100/99*10_000+i*3, i)})
+		want = append(want, job{Name: fmt.Sprintf("%0*d", 100+i%100/99*10_000+i*3, i)})
 	}
-	list := types.NewList[member](newStore(t), "list")
+	list := types.NewList[job](newStore(t), "list")
 	okValue(list.PushBack(t.Context(), want...))
 	require.Equal(t, want, okValue(list.Range(t.Context(), 0, -1)))
 }

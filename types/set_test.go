@@ -223,7 +223,7 @@ func TestSetOfManyTypes(t *testing.T) {
 	setRoundTrip(t, s, 0.25, 1e300)
 	setRoundTrip(t, s, "", "text")
 	setRoundTrip(t, s, []byte{}, []byte{0, 255})
-	setRoundTrip(t, s, job{1}, job{})
+	setRoundTrip(t, s, job{ID: 1}, job{})
 }
 
 func setRoundTrip[T any](t *testing.T, s *store.Store, in, out T) {

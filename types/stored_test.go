@@ -42,6 +42,7 @@ func storedForms() []storedForm {
 		form("text", "text", "text"),
 		form("no bytes", []byte{}, ""),
 		form("int", -5, "-5"),
+		form("named", shortID(65535), "65535"),
 		form("uint64", uint64(math.MaxUint64), "18446744073709551615"),
 		form("float64", 0.1, "0.1"),
 		form("float32", float32(0.1), "0.1"),
@@ -50,7 +51,7 @@ func storedForms() []storedForm {
 		form("bool", true, "1"),
 		form("time", at(1e9, 5), "\x01\x00\x00\x00\x0e\xb3,\xc1\x00\x00\x00\x00\x05\xff\xff"),
 		form("address", netip.MustParseAddr("10.0.0.1"), "\x0a\x00\x00\x01"),
-		form("struct", job{7}, "\x81\xa2ID\x07"),
+		form("struct", job{ID: 7}, "\x81\xa2ID\x07"),
 		form("anything", any([]any{"a"}), "\x91\xa1a"),
 	}
 }

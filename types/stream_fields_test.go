@@ -112,9 +112,9 @@ func TestStreamIteratorsContinueAfterDecodeError(t *testing.T) {
 
 func TestTextValues(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	h := types.NewHashCodec[string](s, "h", nil, types.Text[any]{})
-	require.NoError(t, errorOf(h.Set(ctx, "n", 5)))
-	got, _, err := h.Get(ctx, "n")
+	h := types.NewStringCodec(s, "k", types.Text[any]{})
+	require.NoError(t, h.Set(ctx, 5))
+	got, _, err := h.Get(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "5", got)
 
@@ -125,6 +125,6 @@ func TestTextValues(t *testing.T) {
 		Note string
 	}
 	for i, v := range []any{nil, (*int)(nil), cyclic, func() {}, stamped{Note: "would be lost"}} {
-		require.ErrorIs(t, errorOf(h.Set(ctx, "n", v)), types.ErrEncode, i)
+		require.ErrorIs(t, h.Set(ctx, v), types.ErrEncode, i)
 	}
 }

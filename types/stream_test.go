@@ -88,14 +88,6 @@ func TestStreamOfOtherTypes(t *testing.T) {
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewStream[any](s, "x").Add(ctx, func() {})
 	require.ErrorIs(t, err, types.ErrEncode)
-	times := types.NewStream[time.Time](s, "times")
-	at := time.Unix(7, 8)
-	_, err = times.Add(ctx, at)
-	require.NoError(t, err)
-	for e, err := range times.After(ctx, types.EntryID{}) {
-		require.NoError(t, err)
-		require.Equal(t, at.UTC(), e.V)
-	}
 }
 
 // TestStreamFollow checks that Follow yields existing entries and then new entries.

@@ -15,8 +15,8 @@ func TestStringOldDecodesEventValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := store.New(store.Options{}), t.Context()
 		defer func() { require.NoError(t, s.Close()) }()
-		users := types.NewString[member](s, "user:1")
-		_, err := users.SetWith(ctx, member{Name: "Ann"}, types.SetOptions{Expiry: types.After(time.Hour)})
+		users := types.NewString[job](s, "user:1")
+		_, err := users.SetWith(ctx, job{Name: "Ann"}, types.SetOptions{Expiry: types.After(time.Hour)})
 		require.NoError(t, err)
 		_, err = types.NewList[string](s, "user:2").PushBack(ctx, "no user")
 		require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestStringOldDecodesEventValue(t *testing.T) {
 		v, ok, err := users.Old(e)
 		require.NoError(t, err)
 		require.True(t, ok)
-		require.Equal(t, member{Name: "Ann"}, v)
+		require.Equal(t, job{Name: "Ann"}, v)
 		_, _, err = types.NewString[int](s, "").Old(e)
 		require.Error(t, err, "Old must fail if the value does not decode as an integer")
 

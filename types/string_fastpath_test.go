@@ -71,7 +71,7 @@ func TestOptimisticNumberReadsMatchLocked(t *testing.T) {
 		sameWithLock[bool](t, s)
 		sameWithLock[int8](t, s)
 		sameWithLock[int32](t, s)
-		sameWithLock[time.Duration](t, s)
+		sameWithLock[int64](t, s)
 	}
 }
 

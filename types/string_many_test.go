@@ -13,16 +13,16 @@ import (
 
 func TestSetManyWithCodecAndTTL(t *testing.T) {
 	c := newClock()
-	s, ctx, codec := openStore(t, store.Options{Clock: c}), t.Context(), types.JSON[[]int]{}
-	pairs := []types.Pair[string, []int]{{Key: "a", Value: []int{1}}, {Key: "b", Value: []int{2}}}
+	s, ctx, codec := openStore(t, store.Options{Clock: c}), t.Context(), types.JSON[job]{}
+	pairs := []types.Pair[string, job]{{Key: "a", Value: job{ID: 1}}, {Key: "b", Value: job{ID: 2}}}
 	require.ErrorIs(t, types.SetManyWith(ctx, s, codec, types.After(0), pairs...), store.ErrExpiry)
 	returns[int64](t, 0)(s.Len(ctx))
 
 	require.NoError(t, types.SetManyWith(ctx, s, codec, types.After(time.Minute), pairs...))
 	require.NoError(t, types.SetManyWith(ctx, s, codec, types.KeepTTL(), pairs...))
 	c.advance(time.Minute - time.Millisecond)
-	returns(t, []types.Maybe[[]int]{{V: []int{2}, OK: true}, {}})(types.GetManyWith(ctx, s, codec, "b", "c"))
-	returns(t, []types.Maybe[string]{{V: "[1]", OK: true}})(types.GetManyWith[string](ctx, s, nil, "a"))
+	returns(t, []types.Maybe[job]{{V: job{ID: 2}, OK: true}, {}})(types.GetManyWith(ctx, s, codec, "b", "c"))
+	returns(t, []types.Maybe[string]{{V: `{"id":1,"name":""}`, OK: true}})(types.GetManyWith[string](ctx, s, nil, "a"))
 	_, err := types.GetManyWith(ctx, s, types.JSON[string]{}, "c", "b")
 	require.ErrorIs(t, err, types.ErrDecode)
 	require.ErrorContains(t, err, `key "b"`)

@@ -20,14 +20,9 @@ func TestStringOfManyTypes(t *testing.T) {
 	roundTrip(t, s, "text")
 	roundTrip(t, s, []byte("bytes"))
 	roundTrip(t, s, -42)
-	roundTrip(t, s, shortID(65535))
 	roundTrip(t, s, 1.5)
-	roundTrip(t, s, float32(0.1))
 	roundTrip(t, s, true)
-	roundTrip(t, s, job{1})
-	raw, _, err := types.NewString[string](s, "types_test.shortID").Get(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, "65535", raw)
+	roundTrip(t, s, job{ID: 1})
 }
 
 func roundTrip[T any](t *testing.T, s *store.Store, v T) {
@@ -186,8 +181,8 @@ func TestCompareAcceptsTheValueFromGet(t *testing.T) {
 	returns(t, false)(dynamic.CompareAndSwap(ctx, map[string]any{"n": 2}, old))
 	returns(t, true)(dynamic.CompareAndSwap(ctx, old, map[string]any{"Name": "Ada"}))
 
-	returns(t, false)(types.NewString[member](s, "k").CompareAndDelete(ctx, member{Name: "Ada", Age: 1}))
-	returns(t, true)(types.NewString[member](s, "k").CompareAndDelete(ctx, member{Name: "Ada"}))
+	returns(t, false)(types.NewString[job](s, "k").CompareAndDelete(ctx, job{ID: 1, Name: "Ada"}))
+	returns(t, true)(types.NewString[job](s, "k").CompareAndDelete(ctx, job{Name: "Ada"}))
 
 	text, number := types.NewString[string](s, "k"), types.NewString[float64](s, "k")
 	require.NoError(t, text.Set(ctx, "1.50"))

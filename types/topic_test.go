@@ -41,24 +41,20 @@ func publish[T any](t *testing.T, topic types.Topic[T], heard int64, vs ...T) {
 }
 
 func TestTopic(t *testing.T) {
-	type order struct {
-		Item  string
-		Count int
-	}
 	s := newStore(t)
-	orders := types.NewTopic[order](s, "orders")
-	publish(t, orders, 0, order{"nobody hears it", 1})
+	orders := types.NewTopic[job](s, "orders")
+	publish(t, orders, 0, job{Name: "nobody hears it"})
 	one, two := orders.Subscribe(t.Context()), orders.Subscribe(t.Context())
 	n, err := orders.Subscribers(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	publish(t, types.NewTopic[order](s.Select(3), "orders"), 2, order{"tea", 2}, order{"cups", 4})
-	for _, messages := range []iter.Seq2[order, error]{one, two} {
+	publish(t, types.NewTopic[job](s.Select(3), "orders"), 2, job{ID: 2, Name: "tea"}, job{ID: 4, Name: "cups"})
+	for _, messages := range []iter.Seq2[job, error]{one, two} {
 		list, errs := take(messages, 2)
 		require.Empty(t, errs)
-		require.Equal(t, []order{{"tea", 2}, {"cups", 4}}, list)
+		require.Equal(t, []job{{ID: 2, Name: "tea"}, {ID: 4, Name: "cups"}}, list)
 	}
-	publish(t, orders, 0, order{"the loops are over", 1})
+	publish(t, orders, 0, job{Name: "the loops are over"})
 	again, errs := take(one, 1)
 	require.Empty(t, again)
 	require.Empty(t, errs)

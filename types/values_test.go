@@ -19,8 +19,14 @@ import (
 // unreadable is an undecodable stored value that must never appear in an error message.
 const unreadable = "hunter2"
 
+// A job is the struct for tests that need no particular one. Its fields must stay scalars and strings, so that those
+// tests use the fast path of package msgpack for flat structs.
+type job struct {
+	ID   int    `json:"id"`
+	Name string `json:"name" msgpack:",omitempty"`
+}
+
 type (
-	job            struct{ ID int }
 	shortID        uint16
 	point          struct{ x, y int }
 	secret         struct{ Text string }
@@ -87,14 +93,15 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewHash[purse, int](s, "board").Set(ctx, purse{}, 1)
 	require.ErrorIs(t, err, types.ErrEncode)
-	_, err = types.NewHash[string, any](s, "board").Set(ctx, "f", point{1, 1})
+	_, err = types.NewHashCodec[string](s, "board", nil, panickingCodec{}).Set(ctx, "f", "v")
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewList[any](s, "list").PushBack(ctx, 1, make(chan int))
 	require.ErrorIs(t, err, types.ErrEncode)
+	require.ErrorIs(t, types.NewString[any](s, "string").Set(ctx, point{1, 1}), types.ErrEncode)
 	n, err := s.Len(ctx)
 	require.NoError(t, err)
 	require.Zero(t, n)
-	_, err = types.NewSet[struct{}](s, "nothing").Add(ctx, struct{}{}, struct{}{})
+	_, err = types.Strict[struct{}]{}.Append(nil, struct{}{})
 	require.NoError(t, err, "struct{} must be encodable")
 }
 
@@ -115,11 +122,10 @@ func TestTimesAreInUTC(t *testing.T) {
 
 // TestNumbersInAny checks that integers of any size decode into an interface as int64.
 func TestNumbersInAny(t *testing.T) {
-	h, ctx := types.NewHash[string, any](newStore(t), "h"), t.Context()
+	h, ctx := types.NewString[any](newStore(t), "n"), t.Context()
 	for _, n := range []int{5, 500, 50_000, min(5_000_000_000, math.MaxInt), -5, -500} {
-		_, err := h.Set(ctx, "n", n)
-		require.NoError(t, err)
-		v, _, err := h.Get(ctx, "n")
+		require.NoError(t, h.Set(ctx, n))
+		v, _, err := h.Get(ctx)
 		require.NoError(t, err)
 		require.Equal(t, int64(n), v)
 	}

@@ -167,9 +167,8 @@ func TestZSetRemove(t *testing.T) {
 
 func TestZSetOfManyTypes(t *testing.T) {
 	s := newStore(t)
-	scoredRoundTrip(t, s, shortID(65535))
 	scoredRoundTrip(t, s, -1)
-	scoredRoundTrip(t, s, job{1})
+	scoredRoundTrip(t, s, job{ID: 1})
 }
 
 func scoredRoundTrip[T any](t *testing.T, s *store.Store, m T) {

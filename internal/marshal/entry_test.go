@@ -179,3 +179,8 @@ func TestEntryRejectsFunction(t *testing.T) {
 	_, err := encodeEntry((func())(nil))
 	require.Error(t, err)
 }
+
+func TestEntryOfTimeIsDecodedInUTC(t *testing.T) {
+	at := time.Unix(7, 8).In(time.FixedZone("there", 3600))
+	requireDecoded(t, defaultLayout, encodedFields(t, defaultLayout, at), at.UTC())
+}
