@@ -2,6 +2,7 @@ package types_test
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"testing"
 
@@ -156,6 +157,23 @@ func TestHashAdd(t *testing.T) {
 	v, _, err := h.Get(ctx, "f")
 	require.NoError(t, err)
 	require.Equal(t, "2.75", v)
+}
+
+func TestRejectedAddCreatesNoKey(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	h := types.NewHash[bool, shortID](s, "h")
+
+	// The fast path applies only to a stripe that has held a key.
+	require.NoError(t, errorOf(h.Set(ctx, true, 1)))
+	require.NoError(t, errorOf(h.Delete(ctx)))
+
+	for _, n := range []int64{-1, math.MaxUint16 + 1} {
+		require.ErrorIs(t, errorOf(h.Add(ctx, true, n)), store.ErrOverflow)
+		exists, err := h.Exists(ctx)
+		require.NoError(t, err)
+		require.False(t, exists)
+		require.NoError(t, errorOf(s.Backup(ctx, io.Discard)))
+	}
 }
 
 func TestHashOfManyTypes(t *testing.T) {

@@ -49,7 +49,7 @@ func (e *Engine) AcquireWrite(
 	guard.second = second
 	guard.existed = ent != nil
 	if !guard.existed {
-		// No other caller sees the empty collection, because Release deletes it if nothing was added.
+		// No other caller sees the empty collection, because Release and Cancel delete it if nothing was added.
 		ent = guard.stripe.linkEmpty(k, kind, second)
 	}
 	guard.obj = ent.asObject()
@@ -162,6 +162,16 @@ func (c *WriteGuard) Release() (point CommitPoint) {
 	c.stripe = nil
 	s.unlock()
 	return point
+}
+
+// Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a
+// transaction instead. It deletes a collection that AcquireWrite has created.
+func (c *WriteGuard) Cancel() {
+	if c.obj != nil && !c.existed {
+		c.stripe.unlinkEmpty(c.obj)
+	}
+	c.stripe.unlock()
+	c.stripe = nil
 }
 
 // commitLog passes the effects that Record has buffered to the journal, as one transaction.

@@ -373,3 +373,29 @@ func TestSetManyFast(t *testing.T) {
 		require.Greater(t, quickly, testenv.Short(5000, 1000))
 	}
 }
+
+func TestCancelDeletesOnlyNewCollection(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("the invariants tag disables the write fast path")
+	}
+	for kind, name := range map[Kind]event.Name{List: event.RPush, Set: event.SAdd, Hash: event.HSet} {
+		e, k := newEngine(t, Options{}), key("k")
+		change(t, e, func(tx *Tx) error {
+			_, err := tx.HashUpdate(k, []byte("f"), []byte("v"))
+			return err
+		})
+		guard, coll := e.AcquireWrite(t.Context(), &k, Hash, event.HSet, true, 0)
+		require.NotNil(t, coll)
+		guard.Cancel()
+		require.EqualValues(t, 1, e.Len(0))
+
+		_, _, ok := e.DeleteFast(t.Context(), &k)
+		require.True(t, ok)
+		guard, coll = e.AcquireWrite(t.Context(), &k, kind, name, true, 0)
+		require.NotNil(t, coll, kind)
+		guard.Cancel()
+		require.Zero(t, e.Len(0), kind)
+		counted, accounted := e.Recount()
+		require.Equal(t, counted, accounted, kind)
+	}
+}

@@ -151,12 +151,6 @@ func (c *WriteGuard) Guard() {
 
 func (c *WriteGuard) fail() {
 	c.stripe.eng.fail()
-	c.Cancel()
-}
-
-// Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a
-// transaction instead.
-func (c *WriteGuard) Cancel() {
 	c.stripe.unlock()
 	c.stripe = nil
 }
