@@ -4,15 +4,18 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
 // Node is a connection to a server, with helpers for replication tests. Its methods fail the test on error.
+// Unlike those of its Client, they are safe for concurrent use.
 type Node struct {
 	*Client
 	Addr string
 	t    testing.TB
+	mu   sync.Mutex // held from a command until its reply
 }
 
 // NodeAt connects to the server at addr. The connection is closed when the test ends.
@@ -23,7 +26,7 @@ func NodeAt(t testing.TB, addr string) *Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return &Node{c, addr, t}
+	return &Node{Client: c, Addr: addr, t: t}
 }
 
 // Ask sends a command and returns the reply, formatted as in this package's test scripts. The command consists of
@@ -35,6 +38,8 @@ func (n *Node) Ask(line string, extraArgs ...string) string {
 
 func (n *Node) value(line string, more []string) Value {
 	n.t.Helper()
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	v, err := n.Do(append(strings.Fields(line), more...)...)
 	if err != nil {
 		n.t.Fatalf("%s: %v", line, err)
