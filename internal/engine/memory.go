@@ -42,11 +42,14 @@ func (e *Engine) numKeys() (n int64) {
 // memory decreases, using the value just before the decrease. That catches every past peak, and saves inserts the
 // cost of checking.
 func (e *Engine) addMemory(d int64) {
-	before := e.memory.Add(d) - d
+	after := e.memory.Add(d)
+	if e.share.Stale(after) {
+		e.share.Report(&e.memory)
+	}
 	if d >= 0 {
 		return
 	}
-	if before > e.peak.Load() {
+	if before := after - d; before > e.peak.Load() {
 		e.updatePeak(before)
 	}
 	e.wakeMemoryWaiters()

@@ -9,7 +9,7 @@ import (
 // NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
 // or Merge. Its active expiration is off.
 func (e *Engine) NewTemp() *Engine {
-	temp := e.newEmpty(e.clock)
+	temp := New(e.options(e.clock))
 	temp.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.frequencies = nil // must not be shared between engines
@@ -18,9 +18,17 @@ func (e *Engine) NewTemp() *Engine {
 	return temp
 }
 
-// newEmpty returns an empty engine with the given clock, and otherwise with the options of e, except for its log.
+// newEmpty returns an empty engine for a fork of e. The pacer ignores it, because a fork accounts for the values that
+// it shares with e, and these are on the heap only once.
 func (e *Engine) newEmpty(clock clocks.Clock) *Engine {
-	return New(Options{
+	forked := New(e.options(clock))
+	forked.share.Close()
+	return forked
+}
+
+// options returns the options of e, with the given clock and without a log.
+func (e *Engine) options(clock clocks.Clock) Options {
+	return Options{
 		Stripes:     len(e.stripes),
 		Databases:   len(e.counts),
 		Clock:       clock,
@@ -28,7 +36,7 @@ func (e *Engine) newEmpty(clock clocks.Clock) *Engine {
 		Repeatable:  e.repeatable,
 		Replica:     e.replica.Load(),
 		ExactExpiry: e.expiryOffset != 0,
-	})
+	}
 }
 
 // SwapData replaces the data and the last sequence number of e with those of src, and closes src. src must come
@@ -103,7 +111,9 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 		e.counts[db].Store(src.counts[db].Swap(0))
 	}
 	e.libraries.Store(src.libraries.Load())
-	e.addMemory(src.memory.Swap(0) - e.memory.Load())
+	moved := src.Memory()
+	src.addMemory(-moved)
+	e.addMemory(moved - e.Memory())
 	e.copyFrequencies(src)
 
 	// The objects carry snapshot IDs of src. A snapshot of e that reused one would omit them as already read.

@@ -114,8 +114,6 @@ func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string,
 	r.origin = Origin{}
 	r.replInfo = effect.ReplInfo{}
 	if plan != nil {
-		stop := limitGarbage()
-		defer stop()
 		r.temp = r.manager.eng.NewTemp()
 		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.manager.eng.Log(), r.progress)
 		if err != nil {
@@ -132,8 +130,6 @@ func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string,
 }
 
 func (r *restorer) Save(ctx context.Context) error {
-	stop := limitGarbage()
-	defer stop()
 	job := snapshotJob{eng: r.temp, how: fullSpeed, counts: new(counts), onSnapshot: historyFunc(nil, &r.origin)}
 
 	// Without the replication state, a primary could not tell that its replicas have later writes, and a partial replica

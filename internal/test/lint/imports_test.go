@@ -58,6 +58,7 @@ func layers() []row {
 		{"internal/handles", []string{"internal/hashslot"}},
 		{"internal/base/ctxcall", nil},
 		{"internal/base/overcommit", nil},
+		{"internal/base/pacer", nil},
 		{"internal/engine/event", nil},
 		{"internal/pubsub", []string{"internal/base/glob"}},
 		{"internal/engine/bravo", nil},
@@ -89,7 +90,7 @@ func layers() []row {
 		{"persist/s3/...", []string{"persist/...", "github.com/minio/minio-go/v7",
 			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils", "gopkg.in/ini.v1"}}, // in its own module
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
-		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
+		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/base/pacer", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
 		{"internal/persist/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
 		{"internal/persist/durable", []string{"internal/persist/...", "internal/persist/backup", "internal/effect", "internal/engine", "internal/base/ctxcall", "internal/persist/vfs/...", "persist/..."}},
 		{"internal/cache", []string{"internal/handles", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu", "internal/msgpack"}},
