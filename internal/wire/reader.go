@@ -195,8 +195,14 @@ func (r *Reader) ensureSpace(n int) {
 	case size-r.w >= minBuffer/2:
 		return
 	case used > size/2:
+		// Doubling up to the end of a huge argument would allocate up to four times its size.
+		more := used
+		if missing := n - r.Buffered(); n > bufpool.MaxSize && missing > used/2 && missing/3 < used {
+			more = missing + minBuffer
+		}
+
 		// One byte past the limit is enough to detect that it is exceeded.
-		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+minBuffer))
+		size = used + int(min(int64(more), max(r.queryLimit()-int64(used), 0)+minBuffer))
 	}
 	size = max(size, minBuffer)
 	if size > cap(r.buf) {

@@ -258,3 +258,12 @@ func TestBufferStopsGrowingAtQueryLimit(t *testing.T) {
 	require.ErrorIs(t, err, ErrQueryLimit)
 	require.Less(t, r.Size(), 1<<20+64<<10)
 }
+
+func TestBufferGrowsToEndOfHugeArgument(t *testing.T) {
+	const size = 8 << 20
+	r := NewReader(bytes.NewReader(appendCommand(nil, [][]byte{[]byte("SET"), make([]byte, size), []byte("NX")})))
+	args, err := r.Next()
+	require.NoError(t, err)
+	require.Len(t, args[1], size)
+	require.Less(t, r.Size(), size*3/2)
+}

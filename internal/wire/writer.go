@@ -162,7 +162,7 @@ func (w *Writer) grow(n int) bool {
 func (w *Writer) borrow(size int) []byte {
 	b := bufpool.Get(size)
 	if cap(b) > bufpool.MaxSize {
-		return b // it cannot be pooled, so it should be freed as soon as it is outgrown
+		return b // a loan would keep it alive after it is outgrown
 	}
 	if w.loan == nil {
 		w.loan = new(loan)

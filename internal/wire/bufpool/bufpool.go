@@ -1,5 +1,6 @@
-// Package bufpool lends large buffers to connections. A connection borrows one for a long command or a batch of
-// replies and then returns it, so that a busy connection does not allocate and an idle one stays small.
+// Package bufpool lends large buffers. A connection borrows one for a long command or a batch of replies and then
+// returns it, so that a busy connection does not allocate and an idle one stays small. [Make] and [Discard] are for
+// buffers that are too large to round up or to keep alive, such as those of large log records.
 //
 // Buffers are not cleared. A borrower must expose only bytes that it has written itself. The garbage collector frees
 // buffers that stay unused.
@@ -30,7 +31,7 @@ var pools [maxShift - minShift + 1]sync.Pool
 func Get(n int) []byte {
 	shift := bits.Len(uint(max(n, minSize) - 1))
 	if shift > maxShift {
-		return make([]byte, 0, n)
+		return Make(n)
 	}
 	if first, ok := pools[shift-minShift].Get().(*byte); ok {
 		return unsafe.Slice(first, 1<<shift)[:0]
@@ -39,10 +40,14 @@ func Get(n int) []byte {
 }
 
 // Put offers the memory of b, up to its capacity, to other borrowers. Nothing may refer to that memory afterwards.
-// The buffer need not come from Get. Put ignores it unless it has one of the pooled capacities.
+// The buffer need not come from Get. Put ignores it unless it has one of the pooled capacities, or exceeds MaxSize.
 func Put(b []byte) {
 	size := cap(b)
-	if size < minSize || size > MaxSize || size&(size-1) != 0 {
+	if size > MaxSize {
+		Discard(b)
+		return
+	}
+	if size < minSize || size&(size-1) != 0 {
 		return
 	}
 	if invariants.Enabled {
