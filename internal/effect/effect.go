@@ -29,6 +29,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/ds/short"
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // Effect is one decoded state change. Its Key and Blobs alias the buffer it was decoded from.
@@ -55,7 +56,7 @@ func Append(dst []byte, sameKey bool, op Op, db int, key []byte, ints []int64, b
 	}
 	at := len(dst)
 	if size > cap(dst)-at {
-		dst = slices.Grow(dst, size)
+		dst = grow(dst, size)
 	}
 	dst = dst[:at+size]
 	dst[at] = byte(op)
@@ -79,6 +80,18 @@ func Append(dst []byte, sameKey bool, op Op, db int, key []byte, ints []int64, b
 		at += len(b)
 	}
 	return dst[:at]
+}
+
+// grow returns a copy of b with room for at least n more bytes.
+func grow(b []byte, n int) []byte {
+	if len(b)+n <= ChunkTarget {
+		return slices.Grow(b, n)
+	}
+
+	// append would add only a quarter, and so copy a large transaction five times. The spare bytes keep a short effect
+	// after a large value, such as its TTL or the replication offset, from causing another copy.
+	const spare = 1 << 10
+	return append(bufpool.Make(max(2*len(b), len(b)+n+spare)), b...)
 }
 
 // HasKey reports whether the effect at the start of b has the given database and key. That effect must have been

@@ -160,7 +160,7 @@ func (g *levelGuard) Record(r Record) {
 	level := highestLevel(&g.in, r.Effects)
 
 	// The reader still points into the effects, and would keep a large buffer alive.
-	if len(r.Effects) > maxRetainedBytes {
+	if r.Large() {
 		g.in = effect.Reader{}
 	}
 

@@ -115,6 +115,7 @@ type observedJournal struct {
 }
 
 func (o *observedJournal) Record(r Record) {
+	r.Shared = true
 	o.Journal.Record(r)
 	o.observer.Record(r)
 }

@@ -89,7 +89,7 @@ func (j *journal) propagate(r Record, replayed, wrote bool) (effects []byte) {
 	// from the data.
 	if j.main != nil {
 		effects = to.AppendReplInfo(effects)
-		j.main.Record(Record{r.Seq, r.Clock, effects, r.Expired})
+		j.main.Record(Record{Seq: r.Seq, Clock: r.Clock, Effects: effects, Expired: r.Expired, Shared: true})
 	}
 	if j.observer != nil {
 		j.observer.Record(r)

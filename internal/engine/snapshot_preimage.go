@@ -1,8 +1,9 @@
 package engine
 
 import (
-	"slices"
 	"sync/atomic"
+
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // preimage is the value that an object had when a snapshot was taken. The object may have changed since.
@@ -159,10 +160,11 @@ type stringReader struct {
 // stringPage is the number of bytes of a string that are read per lock acquisition.
 const stringPage = 64 << 10
 
-// page returns a copy of page i of the string, which is read in pages of stringPage bytes.
+// page returns a copy of page i of the string, in a buffer from bufpool.
 func (r *stringReader) page(i int) []byte {
 	b := r.str.bytes()
-	return slices.Clone(b[i*stringPage : min((i+1)*stringPage, len(b))])
+	b = b[i*stringPage : min((i+1)*stringPage, len(b))]
+	return append(bufpool.Get(len(b)), b...)
 }
 
 // savePages preserves the old contents of a long string for a snapshot, before n bytes are written at the given
@@ -197,7 +199,12 @@ func (r *stringReader) Read(int) (more bool) {
 	return r.at*stringPage < int(r.str.len)
 }
 
-func (r *stringReader) each(emit func(parts [][]byte)) { emit([][]byte{r.piece}) }
-func (r *stringReader) Len() int                       { return int(r.str.len) }
-func (r *stringReader) Whole() bool                    { return false }
-func (r *stringReader) Close()                         { r.str = blob{} }
+func (r *stringReader) each(emit func(parts [][]byte)) {
+	emit([][]byte{r.piece})
+	bufpool.Put(r.piece)
+	r.piece = nil
+}
+
+func (r *stringReader) Len() int    { return int(r.str.len) }
+func (r *stringReader) Whole() bool { return false }
+func (r *stringReader) Close()      { r.str = blob{} }

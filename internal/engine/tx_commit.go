@@ -5,6 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/wire/bufpool"
 )
 
 // touch records a modified key that has watchers, waiters or trackers.
@@ -111,10 +112,14 @@ func (tx *Tx) appendEffect(k *Key, op effect.Op, ints []int64, blobs [][]byte) {
 	if !same {
 		tx.logKeyAt = len(tx.log)
 	}
-	tx.log = effect.Append(tx.log, same, op, k.DB, k.B, ints, blobs)
+	log := effect.Append(tx.log, same, op, k.DB, k.B, ints, blobs)
+	if cap(tx.log) > maxRetainedBytes && cap(log) != cap(tx.log) {
+		bufpool.Discard(tx.log)
+	}
+	tx.log = log
 }
 
-// resetLog empties the buffer of effects, and frees it if it is too large to retain.
+// resetLog empties the buffer of effects, and frees it if it is too large to retain. [Record.Large] relies on that.
 func (tx *Tx) resetLog() {
 	tx.log = tx.log[:0]
 	if cap(tx.log) > maxRetainedBytes {

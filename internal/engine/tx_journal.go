@@ -8,13 +8,20 @@ import (
 )
 
 // Record is one committed transaction: its sequence number, its time, and its effects in the encoding of package
-// effect. A function that receives a Record must not retain Effects.
+// effect. A function that receives a Record must not modify Effects, and must not retain them unless [Record.Large]
+// permits it.
 type Record struct {
 	Seq     int64
 	Clock   int64 // Unix ms
 	Effects []byte
 	Expired bool // the transaction has only expired or evicted keys
+	Shared  bool // the Journal is not the only receiver
 }
+
+// Large reports whether r is too large to be copied while the journal is locked. The engine never reuses the memory
+// of a large record, so the Journal, the Observer and the Propagator may all retain its effects. Unless the record
+// is Shared, the Journal owns them.
+func (r *Record) Large() bool { return len(r.Effects) > maxRetainedBytes }
 
 // A Journal receives the record of every transaction that changes data. It also controls when a write may begin,
 // and when a result may be exposed.
@@ -22,8 +29,8 @@ type Journal interface {
 	// The engine locks the journal while it numbers a record and passes it on. The lock is taken after the
 	// stripes, and before the locks of the Observer and the Propagator.
 	sync.Locker
-	// Record receives the next record. It must copy any data that it retains, must return quickly, and must not
-	// call the engine.
+	// Record receives the next record. It must copy any data that it retains, unless the record is large. It must
+	// return quickly, and must not call the engine.
 	Record(Record)
 	// Now returns the time in Unix milliseconds, for a transaction that did not read the clock itself. It is called
 	// while the journal is locked.

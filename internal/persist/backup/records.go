@@ -82,8 +82,14 @@ func (b *batch) flush() {
 }
 
 func (b *batch) write(p []byte) {
-	// Doubling would end far above the limit.
-	if b.body.Len() > maxBatchBytes/8 {
+	if len(p) == 0 {
+		return
+	}
+
+	// Doubling would end far above the limit, and copy a large record several times.
+	if len(p) > maxBatchBytes/8 {
+		b.body.Grow(len(p) + blockSize) // more than the headers of its blocks need
+	} else if b.body.Len() > maxBatchBytes/8 {
 		b.body.Grow(max(maxBodyBytes-b.body.Len(), 0))
 	}
 	_, _ = b.stream.Write(p) // a bytes.Buffer does not fail

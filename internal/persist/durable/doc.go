@@ -15,6 +15,9 @@
 // per stripe would require sorting the records later. In a lock-free ring, a writer preempted between reserving a
 // slot and filling it would stall all later writers while it holds its keys.
 //
+// A record of more than 64 KiB is not copied under that lock. The buffer retains the transaction's own memory, and
+// offers it to later transactions once it has been written, unless a replication backlog has retained it too.
+//
 // One goroutine at a time flushes the buffer. With the policies EverySecond and Never, a timer does so 10 ms after
 // the first record, or immediately when 256 KiB are buffered. With Always, or a context from WithSync, the first
 // caller that waits for the disk does so, in another goroutine if its context can end. Callers that arrive during its

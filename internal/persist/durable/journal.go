@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire/bufpool"
 	"github.com/residedb/reside/persist"
 )
 
@@ -35,7 +36,7 @@ const (
 //	transactions ─ Record ▸ │ buffer │ ─ flush ▸ log ─ Sync ▸ disk
 //	                          seq        written    durable
 //
-// A transaction copies its record into the buffer while its keys are locked. The goroutine that holds the flush
+// A transaction adds its record to the buffer while its keys are locked. The goroutine that holds the flush
 // lock swaps the buffer for an empty one and writes it to the log. That is either a timer, a few milliseconds after
 // the first record, or a writer that waits for the disk. Writers that arrive meanwhile share the next flush and its
 // sync.
@@ -122,11 +123,20 @@ func newJournal(e *engine.Engine, maxBuffered int) *journal {
 	}
 }
 
-// A batch holds consecutive records in one buffer.
+// A batch holds consecutive records. It copies their effects into one buffer, except those of large records.
 type batch struct {
+	size    int // total length of the effects
 	bytes   []byte
 	records []recordHeader
+	large   []largeRecord
 	list    []persist.Record // scratch space for logRecords
+}
+
+// A largeRecord holds effects that a batch has retained instead of copying them.
+type largeRecord struct {
+	index   int // in batch.records
+	effects []byte
+	shared  bool // a replication backlog may use the effects too
 }
 
 // A recordHeader describes one record in a batch.
@@ -136,15 +146,22 @@ type recordHeader struct {
 }
 
 func (b *batch) add(r *engine.Record) {
+	effects := r.Effects
+	b.size += len(effects)
+	if r.Large() {
+		b.large = append(b.large, largeRecord{len(b.records), effects, r.Shared})
+		effects = nil
+	}
+
 	// Behind a slow sync a batch grows to many megabytes. append would grow it by a quarter at a time, and so copy it
 	// five times while the caller holds its keys.
-	if len(r.Effects) > cap(b.bytes)-len(b.bytes) {
-		b.bytes = slices.Grow(b.bytes, max(len(b.bytes), len(r.Effects)))
+	if len(effects) > cap(b.bytes)-len(b.bytes) {
+		b.bytes = slices.Grow(b.bytes, max(len(b.bytes), len(effects)))
 	}
 	if len(b.records) == cap(b.records) {
 		b.records = slices.Grow(b.records, len(b.records))
 	}
-	b.bytes = append(b.bytes, r.Effects...)
+	b.bytes = append(b.bytes, effects...)
 	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
 }
 
@@ -156,6 +173,9 @@ func (b *batch) logRecords() []persist.Record {
 		b.list = append(b.list, persist.Record{Position: p.seq, Clock: p.clock, Effects: b.bytes[from:p.end:p.end]})
 		from = p.end
 	}
+	for _, r := range b.large {
+		b.list[r.index].Effects = slices.Clip(r.effects)
+	}
 	return b.list
 }
 
@@ -163,6 +183,11 @@ func (b *batch) logRecords() []persist.Record {
 const maxRetainedBytes = 4 << 20
 
 func (b *batch) clear() {
+	for _, r := range b.large {
+		if !r.shared {
+			bufpool.Discard(r.effects)
+		}
+	}
 	if cap(b.bytes) > maxRetainedBytes || len(b.records) > maxRetainedBytes/64 {
 		*b = batch{}
 		return
@@ -170,14 +195,14 @@ func (b *batch) clear() {
 
 	// The list would keep the old array alive after bytes has grown.
 	clear(b.list)
-	b.bytes = b.bytes[:0]
-	b.records = b.records[:0]
+	clear(b.large)
+	*b = batch{bytes: b.bytes[:0], records: b.records[:0], large: b.large[:0], list: b.list[:0]}
 }
 
 // lockSpins is the number of times that Lock tries the mutex before it sleeps. It covers about a microsecond.
 const lockSpins = 1000
 
-// Lock implements engine.Journal. It spins briefly, because the holder only copies one record, and the caller holds
+// Lock implements engine.Journal. It spins briefly, because the holder only adds one record, and the caller holds
 // its keys. A sync.Mutex does not spin while other goroutines are runnable, as they are under load.
 func (j *journal) Lock() {
 	for range lockSpins {
@@ -231,7 +256,7 @@ func (j *journal) Record(r engine.Record) {
 	// The transaction has made its change and holds its keys, so a full buffer can neither reject nor delay it. Admit
 	// holds back the next writers instead.
 	j.buffer.add(&r)
-	if n := len(j.buffer.bytes); n >= j.maxBuffered {
+	if j.buffer.size >= j.maxBuffered {
 		j.blocked.Store(true)
 	}
 
@@ -239,7 +264,7 @@ func (j *journal) Record(r engine.Record) {
 	if j.state != running {
 		return
 	}
-	if !j.writeScheduled || !j.syncScheduled || len(j.buffer.bytes) >= flushThreshold {
+	if !j.writeScheduled || !j.syncScheduled || j.buffer.size >= flushThreshold {
 		j.schedule()
 	}
 }
@@ -263,7 +288,7 @@ func (j *journal) schedule() {
 		j.after(syncInterval, j.periodicSync)
 	}
 
-	if len(j.buffer.bytes) >= flushThreshold && !j.busy {
+	if j.buffer.size >= flushThreshold && !j.busy {
 		// The caller holds its keys, so another goroutine does the I/O. Taking the flush lock here keeps the next
 		// records from starting one goroutine each.
 		j.acquireLocked()

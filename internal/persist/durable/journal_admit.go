@@ -80,7 +80,7 @@ func (j *journal) congested() bool {
 	if j.fence != nil || j.state == broken || j.state == repairing {
 		return false // they are rejected at once
 	}
-	return j.overdue != 0 || len(j.buffer.bytes) >= j.maxBuffered
+	return j.overdue != 0 || j.buffer.size >= j.maxBuffered
 }
 
 // checkAdmission returns an error if a write that need not wait is rejected. j.mu must be held.

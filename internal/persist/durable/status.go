@@ -106,7 +106,7 @@ func (j *journal) describe(s *Status) {
 	if s.LogOn && !j.meter.overflowed {
 		s.LogErr = cmp.Or(j.err, j.fullError())
 	}
-	s.Waiting = len(j.buffer.bytes)
+	s.Waiting = j.buffer.size
 	s.Written = j.written.Load()
 	s.Durable = j.durable.Load()
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/residedb/reside/internal/wire/bufpool"
 	"github.com/residedb/reside/persist"
 )
 
@@ -82,7 +83,8 @@ func (l *Log) readSegment(segment link, after int64, apply func([]persist.Record
 		c.coder = r.coder
 
 		more = len(c.block.records) == 0 || apply(c.block.records)
-		if cap(c.block.bytes) > blockSize {
+		if cap(c.block.bytes) > 2*blockSize {
+			bufpool.Discard(c.block.bytes)
 			c.block = block{} // an idle log must not hold on to its largest record
 		}
 		if !more || !hasNext {

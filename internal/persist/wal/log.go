@@ -282,8 +282,8 @@ func (l *Log) remove(i int) error {
 	return nil
 }
 
-// Append implements persist.Log. It writes up to 2 MiB of records with a single system call, and allocates only to
-// grow its buffer. O(bytes).
+// Append implements persist.Log. It writes about 512 KiB of records with each system call, does not copy a larger
+// record, and allocates only to grow its buffer. O(bytes).
 func (l *Log) Append(records []persist.Record) error {
 	if err := l.ready(); err != nil {
 		return err

@@ -90,6 +90,31 @@ func TestOneWriteForABatch(t *testing.T) {
 		"the old segment must be synced before the new one is created")
 }
 
+// TestLargeRecordWithoutEffectsIsTorn interrupts a large record between its two writes.
+func TestLargeRecordWithoutEffectsIsTorn(t *testing.T) {
+	m := vfstest.NewMem()
+	d := vfstest.NewFaults(m)
+	l := begin(t, d, Options{}, 0)
+	writes := 0
+	d.Inject(func(c vfstest.Call) error {
+		if c.Op == vfstest.OpWrite {
+			writes++
+		}
+		if writes >= 2 {
+			return fs.ErrInvalid
+		}
+		return nil
+	})
+	batch := records(1, 4)
+	batch[2].Effects = make([]byte, maxWriteBytes)
+	require.ErrorIs(t, l.Append(batch), fs.ErrInvalid)
+	_ = l.Close()
+
+	got, _, err := replay(t, m, 0)
+	require.NoError(t, err)
+	require.Equal(t, batch[:2], got)
+}
+
 func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
 	m := vfstest.NewMem()
 	for range 3 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/residedb/reside/internal/wire/bufpool"
 	"github.com/residedb/reside/persist"
 )
 
@@ -101,7 +102,7 @@ func (r *reader) read(blk *block) (more bool, err error) {
 func (r *reader) fetch(b *block, size int) error {
 	size = int(min(int64(size), r.size-r.offset))
 	if cap(b.bytes) < size || cap(b.bytes) > max(4*blockSize, size) {
-		b.bytes = make([]byte, size)
+		b.bytes = bufpool.Make(size)
 	}
 	b.bytes = b.bytes[:size]
 	n := copy(b.bytes, r.carry)

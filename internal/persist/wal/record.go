@@ -51,14 +51,18 @@ func (c *coder) encode(dst []byte, r *persist.Record, durable int64) []byte {
 
 // appendUnsealed appends the encoding of r to dst, except for the checksum, which seal fills in.
 func (c *coder) appendUnsealed(dst []byte, r *persist.Record, durable int64) []byte {
+	return append(c.appendHead(dst, r, durable), r.Effects...)
+}
+
+// appendHead is like appendUnsealed, but omits the effects.
+func (c *coder) appendHead(dst []byte, r *persist.Record, durable int64) []byte {
 	start := len(dst)
-	dst = slices.Grow(dst, maxHead+len(r.Effects))
-	b := dst[start : start+maxHead+len(r.Effects)]
+	dst = slices.Grow(dst, maxHead)
+	b := dst[start : start+maxHead]
 	n := headSize + binary.PutUvarint(b[headSize:], uint64(r.Position-c.begin))
 	n += binary.PutUvarint(b[n:], uint64(r.Position-durable))
 	n += binary.PutVarint(b[n:], r.Clock-c.clock)
-	n += copy(b[n:], r.Effects)
-	length := uint32(n - headSize)
+	length := uint32(n - headSize + len(r.Effects))
 	binary.LittleEndian.PutUint32(b[8:], length)
 	binary.LittleEndian.PutUint16(b[12:], check(length, c.salt))
 	c.last = r.Position
@@ -74,6 +78,15 @@ func (c *coder) seal(b []byte) {
 		binary.LittleEndian.PutUint64(b, xxhash.Sum64(b[8:n])^c.salt)
 		b = b[n:]
 	}
+}
+
+// sealHead computes the checksum of a record whose effects do not follow its head in memory.
+func (c *coder) sealHead(head, effects []byte) {
+	var sum xxhash.Digest
+	sum.Reset()
+	_, _ = sum.Write(head[8:]) // never fails
+	_, _ = sum.Write(effects)
+	binary.LittleEndian.PutUint64(head, sum.Sum64()^c.salt)
 }
 
 // check returns a 16-bit checksum of a record length. A random length has a 1 in 65,536 chance of matching.

@@ -21,33 +21,54 @@ type writer struct {
 	syncState syncState
 }
 
-// maxRetainedBytes is the capacity of the largest write buffer that is reused between batches.
-const maxRetainedBytes = 4 << 20
+// maxWriteBytes is the size at which a batch is split into several system calls, so that the buffer stays small. The
+// effects of a record of that size are written from the caller's memory.
+const maxWriteBytes = 512 << 10
 
-// maxWriteBytes is the size at which a batch is split into several system calls, so that the buffer can be reused.
-const maxWriteBytes = maxRetainedBytes / 2
-
-// write encodes the records and writes them, with one system call for each maxWriteBytes.
+// write encodes the records and writes them, with one system call for each maxWriteBytes or larger record.
 func (w *writer) write(records []persist.Record) error {
 	// Each record states the durable position. The more recent it is, the more corruption recovery can tell from a
 	// torn tail.
 	w.updateDurable()
+	isLarge := func() bool { return len(records[0].Effects) >= maxWriteBytes }
 	for len(records) > 0 {
 		start := len(w.buf)
-		for len(records) > 0 && len(w.buf) < maxWriteBytes {
+		for len(records) > 0 && len(w.buf) < maxWriteBytes && !isLarge() {
 			w.buf = w.appendUnsealed(w.buf, &records[0], w.durable)
 			records = records[1:]
 		}
 		w.seal(w.buf[start:])
-		if err := w.flush(); err != nil {
+
+		var err error
+		if len(records) > 0 && isLarge() {
+			err = w.flushWith(&records[0])
+			records = records[1:]
+		} else {
+			err = w.flush()
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// flushWith writes the buffered records and then r, without copying its effects.
+func (w *writer) flushWith(r *persist.Record) error {
+	start := len(w.buf)
+	w.buf = w.appendHead(w.buf, r, w.durable)
+	w.sealHead(w.buf[start:], r.Effects)
+	if err := w.flush(); err != nil {
+		return err
+	}
+	return w.writeFile(r.Effects)
+}
+
 // add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.
 func (w *writer) add(r persist.Record) error {
+	if len(r.Effects) >= maxWriteBytes {
+		return w.flushWith(&r)
+	}
 	w.buf = w.append(w.buf, &r)
 	if len(w.buf) < blockSize {
 		return nil
@@ -57,15 +78,17 @@ func (w *writer) add(r persist.Record) error {
 
 // flush writes the buffered records to the file.
 func (w *writer) flush() error {
-	n, err := w.file.Write(w.buf)
+	err := w.writeFile(w.buf)
+	w.buf = w.buf[:0]
+	return err
+}
+
+func (w *writer) writeFile(b []byte) error {
+	n, err := w.file.Write(b)
 	w.size += int64(n)
-	if err == nil && n < len(w.buf) {
+	if err == nil && n < len(b) {
 		err = io.ErrShortWrite
 	}
-	if cap(w.buf) > maxRetainedBytes {
-		w.buf = nil
-	}
-	w.buf = w.buf[:0]
 	return err
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Capacity of a block. A larger record gets a block of its own.
+// Capacity of a block. A record that is too large to copy becomes a block of its own.
 const (
 	blockBytes        = 64 << 10
 	blockRecords      = 1 << 10
@@ -38,13 +38,6 @@ type recordHeader struct {
 	end   int // end offset of the record's effects
 }
 
-func newBlock(first int64, size int) *block {
-	if size > blockBytes {
-		return &block{first, make([]byte, 0, size), make([]recordHeader, 0, 1)}
-	}
-	return &block{first, make([]byte, 0, blockBytes), make([]recordHeader, 0, blockRecords)}
-}
-
 func (b *block) cost() int64 { return int64(cap(b.bytes)) + int64(cap(b.records))*recordHeaderBytes }
 
 func (b *block) hasCapacity(n int) bool {
@@ -64,11 +57,16 @@ func (l *backlog) first() int64 {
 
 // add appends r, which must be the next record.
 func (l *backlog) add(r engine.Record) {
+	if r.Large() {
+		// The block has no room for a second header, so the spare capacity of the effects is never written.
+		l.addBlock(r.Effects, []recordHeader{{r.Clock, len(r.Effects)}})
+		l.next++
+		return
+	}
+
 	n := len(l.blocks)
 	if n == 0 || !l.blocks[n-1].hasCapacity(len(r.Effects)) {
-		b := newBlock(l.next, len(r.Effects))
-		l.blocks = append(l.blocks, b)
-		l.cost += b.cost()
+		l.addBlock(make([]byte, 0, blockBytes), make([]recordHeader, 0, blockRecords))
 		n++
 	}
 
@@ -78,6 +76,13 @@ func (l *backlog) add(r engine.Record) {
 	b.bytes = append(b.bytes, r.Effects...)
 	b.records = append(b.records, recordHeader{r.Clock, len(b.bytes)})
 	l.next++
+}
+
+// addBlock appends a block that begins with the next record.
+func (l *backlog) addBlock(bytes []byte, records []recordHeader) {
+	b := &block{l.next, bytes, records}
+	l.blocks = append(l.blocks, b)
+	l.cost += b.cost()
 }
 
 // trim frees the backlog's oldest blocks of records, but always leaves more than minBytes. The parameter slowest is
