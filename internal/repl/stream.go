@@ -106,17 +106,20 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Lock()
 	switch l := n.link; {
 	case !n.eng.Replica():
-		if commands, err := n.encode(rec.Effects); err != nil {
+		switch commands, gaps, err := n.encode(&rec); {
+		case err != nil:
 			// The transaction cannot be undone, and the replicas would diverge without it. Only a full sync can bring
 			// them the change.
 			n.resetHistory(err)
-		} else {
+		case rec.Large():
+			n.addLarge(commands, gaps)
+		default:
 			n.add(commands)
 		}
 	case l != nil && replayed && l.applying != nil:
 		// The primary's own bytes are forwarded, so that offsets agree on all nodes. encode comes first, because it
 		// places the barriers at the offset before these commands.
-		_, _ = n.encode(rec.Effects) // only to update the version barriers
+		_, _, _ = n.encode(&rec) // only to update the version barriers
 		l.forward()
 	case l == nil || !n.config.Writable:
 		// The data has changed outside the primary's stream, so the offset no longer describes it.
@@ -147,17 +150,17 @@ func (n *Node) markDiverged() {
 	n.dropAll(ErrDiverged)
 }
 
-// encode translates effects into Redis commands, which are valid until the next call. If the commands of the
-// configured Redis version cannot express the effects, encode uses those of a newer version, and disconnects the
-// replicas that are too old for them. n.mu must be held.
-func (n *Node) encode(effects []byte) ([]byte, error) {
+// encode translates rec into Redis commands, as translate does. If the commands of the configured Redis version cannot
+// express its effects, encode uses those of a newer version, and disconnects the replicas that are too old for them.
+// n.mu must be held.
+func (n *Node) encode(rec *engine.Record) ([]byte, []propagate.Gap, error) {
 	n.writer.Version = n.config.Version
 
 	// A replica forwards its primary's bytes and cannot omit anything, so it needs the barriers for all commands.
 	n.writer.LeaveOut = n.config.LeaveOut && n.link == nil
-	commands, err := n.writer.Append(n.scratch[:0], effects)
+	commands, gaps, err := n.translate(rec)
 	if err != nil {
-		commands, err = n.encodeNewer(effects, err)
+		commands, gaps, err = n.encodeNewer(rec, err)
 	}
 
 	// The caller has not added the commands yet. The barrier lies one byte into them, so that it also stops a replica
@@ -170,8 +173,18 @@ func (n *Node) encode(effects []byte) ([]byte, error) {
 		n.depthBarrier = n.log.end + 1
 		n.dropWhere(errTooDeep, func(p *Replica) bool { return p.attached() && p.Name == "" })
 	}
+	return commands, gaps, err
+}
+
+// translate returns the commands for rec. Those of a large record are in a new buffer and may have gaps. Others are
+// valid until the next call.
+func (n *Node) translate(rec *engine.Record) ([]byte, []propagate.Gap, error) {
+	if rec.Large() {
+		return n.writer.AppendShared(nil, rec.Effects)
+	}
+	commands, err := n.writer.Append(n.scratch[:0], rec.Effects)
 	n.retainScratch(commands)
-	return commands, err
+	return commands, nil, err
 }
 
 // retainScratch saves the buffer of commands for reuse, unless it is too large.
@@ -181,22 +194,22 @@ func (n *Node) retainScratch(commands []byte) {
 	}
 }
 
-func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
+func (n *Node) encodeNewer(rec *engine.Record, why error) ([]byte, []propagate.Gap, error) {
 	// The oldest version is tried first, so that as few replicas as possible are dropped.
 	for _, v := range []redisver.Version{propagate.Redis70, propagate.Redis74} {
 		if v <= n.config.Version {
 			continue
 		}
 		n.writer.Version = v
-		if commands, err := n.writer.Append(n.scratch[:0], effects); err == nil {
+		if commands, gaps, err := n.translate(rec); err == nil {
 			// The new barrier stops every replica that an earlier one of the same or an older version would stop.
 			n.barriers = slices.DeleteFunc(n.barriers, func(b barrier) bool { return b.version <= v })
 			n.barriers = append(n.barriers, barrier{v, n.log.end + 1})
 			n.dropWhere(why, func(p *Replica) bool { return p.attached() && p.version() < v })
-			return commands, nil
+			return commands, gaps, nil
 		}
 	}
-	return nil, why
+	return nil, nil, why
 }
 
 // Publish implements engine.Propagator. It adds m to the stream as PUBLISH or SPUBLISH.
@@ -227,9 +240,25 @@ func (n *Node) addControl(command []byte) {
 
 // add appends b to the stream and wakes the idle replicas. It drops replicas that exceed the hard output limit.
 // n.mu must be held.
-func (n *Node) add(b []byte) {
+func (n *Node) add(b []byte) { n.added(n.log.add(b)) }
+
+// addLarge is like add for the commands of a large record. The backlog shares their memory, because all writers would
+// wait for a copy. The oldest record in the backlog therefore stays in memory until all of it has been trimmed.
+func (n *Node) addLarge(commands []byte, gaps []propagate.Gap) {
+	from := 0
+	for _, gap := range gaps {
+		n.log.share(commands[from:gap.Offset])
+		n.log.share(gap.Bytes)
+		from = gap.Offset
+	}
+	n.log.share(commands[from:])
+	n.added(true)
+}
+
+// added completes add. grown says whether the backlog may have a new block.
+func (n *Node) added(grown bool) {
 	// Memory grows only with a new block, so the limits are not checked for every command.
-	if grown := n.log.add(b); grown {
+	if grown {
 		n.dropWhere(errOutput, (*Replica).overHardLimit)
 		n.trim()
 	}

@@ -1,6 +1,9 @@
 package propagate
 
-import "strconv"
+import (
+	"strconv"
+	"unsafe"
+)
 
 // command begins a RESP command with the given words. The caller must then write numArgs further arguments.
 func (w *Writer) command(numArgs int, words ...string) {
@@ -11,7 +14,30 @@ func (w *Writer) command(numArgs int, words ...string) {
 }
 
 // arg writes b as one argument of the current command.
-func (w *Writer) arg(b []byte) { w.buf = appendBulk(w.buf, b) }
+func (w *Writer) arg(b []byte) {
+	if len(b) >= minGap && w.addGap(b) {
+		return
+	}
+	w.buf = appendBulk(w.buf, b)
+}
+
+// minGap is the length of the shortest argument that AppendShared does not copy.
+const minGap = 64 << 10
+
+// addGap writes the argument b as a gap if it is a part of w.shared, and reports whether it did. Any other argument may
+// be in scratch space.
+func (w *Writer) addGap(b []byte) bool {
+	at := uintptr(unsafe.Pointer(unsafe.SliceData(b))) - uintptr(unsafe.Pointer(unsafe.SliceData(w.shared)))
+	if at >= uintptr(len(w.shared)) {
+		return false
+	}
+
+	// Retaining b itself would move the short arguments of all callers to the heap.
+	w.buf = appendHead(w.buf, '$', len(b))
+	w.gaps = append(w.gaps, Gap{len(w.buf), w.shared[at:][:len(b)]})
+	w.buf = append(w.buf, '\r', '\n')
+	return true
+}
 
 func (w *Writer) text(s string) {
 	w.buf = appendHead(w.buf, '$', len(s))

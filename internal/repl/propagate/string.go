@@ -6,10 +6,8 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 	at := ef.Ints[0]
 	switch {
 	case at == 0:
-		buf := w.buf
-		buf = append(buf, "*3\r\n$3\r\nSET\r\n"...)
-		buf = appendBulk(buf, ef.Key)
-		w.buf = appendBulk(buf, ef.Blobs[0])
+		w.buf = appendBulk(append(w.buf, "*3\r\n$3\r\nSET\r\n"...), ef.Key)
+		w.arg(ef.Blobs[0])
 	case w.Version >= Redis62:
 		w.command(4, "SET")
 		w.args(ef.Key, ef.Blobs[0])

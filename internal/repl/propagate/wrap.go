@@ -28,7 +28,12 @@ func (w *Writer) wrapWith(prefix string, write func()) {
 	w.beginMulti()
 	start := len(w.buf)
 	w.buf = append(w.buf, prefix...)
+
+	// The command becomes one argument, so it cannot have gaps.
+	shared := w.shared
+	w.shared = nil
 	write()
+	w.shared = shared
 
 	// The PING overwrites these bytes, so they are copied.
 	inner := bytes.Clone(w.buf[start:])

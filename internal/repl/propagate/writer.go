@@ -38,6 +38,8 @@ type Writer struct {
 	TooDeep bool
 
 	buf           []byte
+	shared        []byte // the effects, if their long arguments are not copied; see AppendShared
+	gaps          []Gap
 	in            effect.Reader
 	size          int  // size of the current record in bytes
 	selected      int  // selected database plus 1, or 0 if unknown
@@ -77,6 +79,24 @@ func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
 		return dst[:start], err
 	}
 	return dst, nil
+}
+
+// A Gap is a long argument that AppendShared has not copied. It belongs at the given offset of the commands.
+type Gap struct {
+	Offset int
+	Bytes  []byte // aliases the effects
+}
+
+// AppendShared is like Append, but returns the long arguments as gaps, in order, instead of copying them.
+func (w *Writer) AppendShared(dst, effects []byte) (commands []byte, gaps []Gap, err error) {
+	w.shared = effects
+	commands, err = w.Append(dst, effects)
+	if err == nil {
+		gaps = w.gaps
+	}
+	w.shared = nil
+	w.gaps = nil
+	return commands, gaps, err
 }
 
 func (w *Writer) record() error {
@@ -145,9 +165,14 @@ func (w *Writer) prepare(ef *effect.Effect) error {
 		if len(b) > effect.MaxString {
 			return effect.ErrTooLong
 		}
-		n += head + len(b)
+		n += head
+		if w.shared == nil || len(b) < minGap {
+			n += len(b)
+		}
 	}
-	w.buf = slices.Grow(w.buf, n)
+	if n > cap(w.buf)-len(w.buf) {
+		w.buf = slices.Grow(w.buf, max(n, len(w.buf))) // append would add only a quarter
+	}
 	return nil
 }
 

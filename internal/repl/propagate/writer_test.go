@@ -236,3 +236,21 @@ func BenchmarkAppend(b *testing.B) {
 		})
 	}
 }
+
+func TestAppendSharedMatchesAppend(t *testing.T) {
+	long := strings.Repeat("x", minGap)
+	rec := record(nil).
+		and(effect.StringPut, 0, "k", numbers(0, 0), long).
+		and(effect.ListPush, 1, "l", numbers(1), long[1:], long+"y", "short").
+		and(effect.StreamRemember, 1, "s", numbers(1, 1, 0), "producer", long) // wrapped in a PING
+	want, err := new(Writer).Append(nil, rec)
+	require.NoError(t, err)
+
+	got, gaps, err := new(Writer).AppendShared(nil, rec)
+	require.NoError(t, err)
+	require.Len(t, gaps, 2)
+	for _, gap := range slices.Backward(gaps) {
+		got = slices.Insert(got, gap.Offset, gap.Bytes...)
+	}
+	require.True(t, bytes.Equal(want, got))
+}
