@@ -127,13 +127,13 @@ func (x *index) release(r slab.Ref) {
 func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseObjects() }
 
 // sparseHeap reports whether the slab heap that stores the index's short strings should be compacted. Free blocks
-// do not count toward MaxMemory, so a store with that limit compacts early. A store without it compacts later,
-// because early compaction doubles the cost of deleting many keys.
+// do not count toward MaxMemory, so a store with that limit compacts when they exceed a sixth of the used ones. That
+// doubles the cost of deleting many keys, so a store without a limit waits until they exceed half.
 func (x *index) sparseHeap(c *Config) bool {
 	if c.MaxMemory != 0 {
-		return x.heap.Fragmented()
+		return x.heap.Fragmented(6)
 	}
-	return x.heap.NeedsCompaction()
+	return x.heap.Fragmented(2)
 }
 
 // sparseObjects reports whether most slots of x.objects are free, so that they should be compacted. It reports

@@ -91,3 +91,37 @@ func TestCompactionKeepsKeys(t *testing.T) {
 		}
 	}
 }
+
+// TestHeapStaysCompactWithoutLimit overwrites all keys in turn, so that the freed blocks are of no use to the new values.
+func TestHeapStaysCompactWithoutLimit(t *testing.T) {
+	const keys = 2000
+	for name, sizes := range map[string][]int{
+		"growing":   {30, 60, 90, 120, 150, 180, 210, 240, 270, 300},
+		"shrinking": {2500, 1500, 800, 300, 100},
+		"drifting":  {300, 2500, 800, 1600},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEngine(t, Options{Stripes: 1})
+			value := make([]byte, maxPackedValue)
+			compacted := int64(0) // the sum of the bytes in use at the start of each compaction
+			written := int64(0)
+			wasCompacting := false
+			for step, size := range sizes {
+				for n := range keys {
+					apply(t, e, n, func(tx *Tx, k Key) error { return tx.PutString(k, value[:size], 0) })
+					written += int64(size)
+
+					heap := &e.stripes[0].spaces[0].keys.heap
+					if heap.Compacting() && !wasCompacting {
+						compacted += heap.Used()
+					}
+					wasCompacting = heap.Compacting()
+					if step > 0 && heap.Reserved() > heap.Used()*3/2+3*64<<10 {
+						t.Fatalf("at %d bytes: %d bytes are reserved for %d", size, heap.Reserved(), heap.Used())
+					}
+				}
+			}
+			require.Less(t, compacted, 3*written)
+		})
+	}
+}

@@ -82,7 +82,7 @@ func (d *Dict) compactStep(size int) bool {
 }
 
 // Fragmented reports whether much of the dict's memory is in free blocks, and no compaction is in progress.
-func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmented() }
+func (d *Dict) Fragmented() bool { return !d.heap.Compacting() && d.heap.Fragmented(6) }
 
 // StartCompaction starts a compaction, which the following writes carry out. The dict must be Fragmented.
 func (d *Dict) StartCompaction() {

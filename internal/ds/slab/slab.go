@@ -16,8 +16,8 @@
 // # Compaction
 //
 // A freed block serves only similar sizes, so free memory accumulates when blocks are freed or their sizes change.
-// The owner then compacts the heap: usually when it is Sparse, or as soon as it is Fragmented if the free memory
-// would escape a memory limit.
+// The owner then compacts the heap: when it is Sparse or, to hold less memory at the cost of more copying, as soon as
+// it is Fragmented.
 //
 // Compaction is incremental. StartCompaction begins a new era (generation), in which blocks are allocated from new
 // chunks. Each call of Evacuate moves the live blocks of one old chunk and releases the chunk, so memory returns to
@@ -360,22 +360,21 @@ func (h *Heap) Sparse() bool {
 }
 
 // Fragmented reports whether the owner should compact the heap. It is an alternative to NeedsCompaction that
-// tolerates less unused memory: it returns true once the free blocks exceed a sixth of the used ones, or if a
+// tolerates less unused memory: it returns true once the free blocks exceed 1/ratio of the used ones, or if a
 // compaction is already in progress. It always returns false during a snapshot iteration.
 //
-// A compaction copies all used blocks, so at this threshold it copies at most six bytes for each free byte that it
-// reclaims.
-func (h *Heap) Fragmented() bool {
+// A compaction copies all used blocks, so it copies at most ratio bytes for each free byte that it reclaims.
+func (h *Heap) Fragmented(ratio int64) bool {
 	if h.Compacting() {
 		return !h.Visited()
 	}
 	free := h.reserved - h.used
-	limit := max(h.used/6, smallHeap/2)
-	if free <= limit || h.Visited() || len(h.chunks) == 0 {
+	if free*ratio <= h.used || h.Visited() || len(h.chunks) == 0 {
 		return false
 	}
 	unused := len(h.chunks[len(h.chunks)-1]) - h.end*unit
-	return free-int64(unused) > limit
+	free -= int64(unused)
+	return free*ratio > h.used && free > smallHeap/2
 }
 
 // Visited reports whether a snapshot iteration (a Visit) is in progress on the heap.
