@@ -125,7 +125,7 @@ func (c comparison) verdict(peer string) string {
 // describe puts an advantage into words.
 func (c comparison) describe(advantage float64) string {
 	better, worse := "faster", "slower"
-	if c.isSize() {
+	if c.isSize() || c.unit == "MB" {
 		better, worse = "smaller", "larger"
 	}
 	switch outcome(advantage) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/residedb/reside/internal/bench/peak"
 )
 
 // This file selects the rows of the project's README, its headlines. Each compares Reside with the best peer that was
@@ -26,9 +28,12 @@ func (p page) memoryHeadlines() []tableRow {
 		{"Insert a record with two indexes (CPU)", operationOf(records, opInsertRecord, cpuUnit)},
 		{"Find a record by a unique index (CPU)", operationOf(records, opFindRecord, cpuUnit)},
 		{"Read ten records by an index (CPU)", operationOf(records, opPageRecords, cpuUnit)},
-		{"Memory per 16-byte key with a 16-byte value", p.memory(shortString)},
-		{"Memory per record with two indexes", operationOf(records, opRecordMemory, recordBytesUnit)},
 		{"One garbage collection, 5 million keys (CPU)", collectionOf(p[ofGC], gcKeys)},
+		p.peak(peak.ShortStrings),
+		p.peak(peak.LongStrings),
+		p.peak(peak.Hashes),
+		p.peak(peak.Table),
+		p.peak(peak.Cache),
 	}
 }
 
@@ -108,6 +113,7 @@ func (p page) restart() comparison {
 	}}
 }
 
-func (p page) memory(workload string) comparison {
-	return comparison{p[ofMemory], "B/key", func(peer string) []keyValue { return memoryKeys(workload, peer) }}
+// peak returns the row that compares the peak memory of a process under the named load.
+func (p page) peak(load string) tableRow {
+	return tableRow{"Peak memory, " + load, processPeak(p[ofProcess], load)}
 }

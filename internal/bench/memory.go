@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+
+	"github.com/residedb/reside/internal/bench/peak"
 )
 
 // memoryWorkload is a data shape whose memory use is compared across implementations.
@@ -244,4 +246,18 @@ func overMemoryTarget(r results) (broken []string) {
 		}
 	}
 	return broken
+}
+
+// processPeak compares the peak memory under the named load.
+func processPeak(r results, load string) comparison {
+	return comparison{r, "MB", func(peer string) []keyValue { return memoryKeys(load, peer) }}
+}
+
+// processTable formats the peaks as a Markdown table.
+func processTable(r results) string {
+	var rows []tableRow
+	for _, l := range peak.Loads() {
+		rows = append(rows, tableRow{"Store " + l.Name, processPeak(r, l.Name)})
+	}
+	return comparisonTable(rows, redisPeer)
 }

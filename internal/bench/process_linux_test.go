@@ -2,98 +2,74 @@ package bench
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
-	"runtime"
-	"strconv"
+	"path/filepath"
+	"regexp"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/internal/bench/peak"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// processLoads are workloads that allocate enough for many garbage collections. Each returns its store, so that the
-// caller can keep the data alive.
-var processLoads = map[string]func() *store.Store{
-	"table": func() *store.Store {
-		const n = 500_000
-		s := store.New(store.Options{})
-		t := openAccountsIn(s)
-		for i := range 2 * n {
-			a := newAccount(i%n, n)
-			if i < n || i%4 == 0 {
-				t.put(a)
-			} else {
-				t.page(a.Owner)
-			}
-		}
-		return s
-	},
-	"evicted strings": func() *store.Store {
-		value := make([]byte, 3000)
-		return evict(4_000_000, func(s *store.Store, key string, r *rand.Rand) {
-			str := types.NewString[[]byte](s, key)
-			if _, found, _ := str.Get(background); !found {
-				check(str.SetFor(background, value[:100+r.IntN(2900)], time.Hour))
-			}
-		})
-	},
-	"evicted hashes": func() *store.Store {
-		return evict(3_000_000, func(s *store.Store, key string, r *rand.Rand) {
-			hash := types.NewHash[int, string](s, key)
-			for field := range 1 + r.IntN(10) {
-				noError(hash.Set(background, field, key))
-			}
-		})
-	},
+// peakOfStatus returns the peak resident memory in the text of /proc/PID/status, in MB.
+func peakOfStatus(t *testing.T, status []byte) float64 {
+	match := regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindSubmatch(status)
+	require.NotNil(t, match, "%s", status)
+	return float64(number(t, string(match[1]))) * 1024 / 1e6
 }
 
-// evict calls use with n random keys of a store that has room for only some of them.
-func evict(n int, use func(s *store.Store, key string, r *rand.Rand)) *store.Store {
-	s := store.New(store.Options{MaxMemory: 160 << 20, Eviction: store.AllKeysLRU})
-	r := rand.New(rand.NewPCG(1, 2))
-	for range n {
-		use(s, "key:"+strconv.Itoa(r.IntN(n/10*(1+r.IntN(5)))), r)
-	}
-	must(noError(s.Len(background)) < int64(n/4))
-	return s
+// peakOfRedis sends the writes of a load to a new redis-server, and returns its peak.
+func peakOfRedis(t *testing.T, l peak.Load) float64 {
+	addr := oracle.StartRedis(t, l.RedisArgs()...)
+	c := noError(dialRedis(addr))
+	defer c.end()
+	l.Commands(c.send)
+	c.memory() // waits for the commands
+	return peakOfStatus(t, noError(os.ReadFile(fmt.Sprintf("/proc/%d/status", serverAt(t, addr).pid))))
 }
 
-// TestProcessMemory prints the peak resident memory and the CPU time of processes with several values of GOGC.
-func TestProcessMemory(t *testing.T) {
-	const loadVariable = "RESIDE_PROCESS_LOAD"
-	if name := os.Getenv(loadVariable); name != "" {
-		s := processLoads[name]()
-		// The peak that wait4 reports would include that of the parent, which may have run other measurements.
-		fmt.Println(heap(), procLine("/proc/self/status", "VmHWM"))
-		runtime.KeepAlive(s)
-		return
+// TestProcessLoads is a smoke test of the loads with few elements.
+func TestProcessLoads(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
+	for _, l := range peak.Loads() {
+		t.Run(l.Name, func(t *testing.T) {
+			require.NoError(t, l.Small().Run(t.TempDir()).Close())
+			require.Positive(t, peakOfRedis(t, l.Small()))
+		})
 	}
+}
+
+// TestProcessTable measures the peak of a new process for each load, and checks Reside's thresholds.
+func TestProcessTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
+	program := filepath.Join(t.TempDir(), "run")
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./peak/run").CombinedOutput()
+	require.NoError(t, err, "%s", out)
 
-	for name := range processLoads {
-		peaks, times := map[int][]float64{}, map[int][]float64{}
-		for range *turnsFlag {
-			for _, gogc := range []int{100, 25} {
-				cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestProcessMemory$")
-				cmd.Env = append(os.Environ(), loadVariable+"="+name, "GOGC="+strconv.Itoa(gogc))
-				out, err := cmd.Output()
-				require.NoError(t, err, "%s", out)
-				var live, peakKiB float64
-				_, err = fmt.Sscan(string(out), &live, &peakKiB)
-				require.NoError(t, err)
-
-				peaks[gogc] = append(peaks[gogc], peakKiB*1024/live)
-				times[gogc] = append(times[gogc], (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
-			}
+	var r results
+	for _, l := range peak.Loads() {
+		if !selects(regexp.MustCompile(*onlyFlag), l.Name) {
+			continue
 		}
-		t.Logf("%s: the peak is %.2f times the live heap, and %.2f times with GOGC=25, which takes %.2f times the CPU time",
-			name, median(peaks[100]), median(peaks[25]), median(times[25])/median(times[100]))
+		t.Run(l.Name, func(t *testing.T) {
+			cmd := exec.CommandContext(t.Context(), program, l.Name, t.TempDir())
+			cmd.Env = append(os.Environ(), "GOGC=100", "GOMEMLIMIT=off")
+			status, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s", status)
+			own := peakOfStatus(t, status)
+			redis := peakOfRedis(t, l)
+
+			r.samples = append(r.samples,
+				sample{"Process", memoryKeys(l.Name, reside), 1, []value{{own, "MB"}}},
+				sample{"Process", memoryKeys(l.Name, redisPeer), 1, []value{{redis, "MB"}}})
+			require.LessOrEqual(t, own/redis, l.Threshold, "Reside needs %.0f MB, and redis-server %.0f", own, redis)
+		})
 	}
+	report(t, ofProcess, r, 1)
 }

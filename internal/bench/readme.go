@@ -21,6 +21,7 @@ const (
 	ofHandles  = "handles"
 	ofServers  = "servers"
 	ofMemory   = "memory"
+	ofProcess  = "process" // the peak memory of a process
 	ofGC       = "gc"
 	ofDurables = "durables" // persistence
 	ofEveryday = "everyday"
@@ -47,7 +48,7 @@ func readStored(dir string) (page, error) {
 	p := page{}
 	names := []string{
 		ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofEveryday, ofPauses, ofRecords, ofDurableRecords,
-		ofStructs, ofDial, ofFake,
+		ofStructs, ofDial, ofFake, ofProcess,
 	}
 	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
@@ -71,11 +72,12 @@ func (p page) origin() string {
 }
 
 // checkOrigin returns an error unless all results are from one commit and one kind of machine, as origin claims.
+// The peaks of processes may be from another commit, which their caption names.
 func (p page) checkOrigin() error {
 	describe := func(r results) string { return "commit " + r.config("commit") + " and " + r.machine() }
 	want := describe(p[ofHandles])
 	for name, r := range p {
-		if got := describe(r); got != want {
+		if got := describe(r); got != want && name != ofProcess {
 			return fmt.Errorf("bench: %s was measured with %s, but %s with %s: measure everything again", name, got, ofHandles, want)
 		}
 	}
@@ -95,6 +97,8 @@ func part(name string, r results) string {
 		body = serverTable(serverComparisonsOf(r))
 	case ofMemory:
 		body = memoryTable(r)
+	case ofProcess:
+		body = processTable(r)
 	case ofGC:
 		body = gcTable(r)
 	case ofDurables:
@@ -137,6 +141,8 @@ func (r results) scale(name string) string {
 		return fmt.Sprintf("%d records, %s", recordCount, turns)
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
+	case ofProcess:
+		return fmt.Sprintf("peak resident memory, %s at commit %s", turns, r.config("commit"))
 	case ofMemory:
 		return fmt.Sprintf("highest figure between %d and %d elements, %s", n/2, n, turns)
 	}

@@ -62,7 +62,7 @@ func TestHeadlinesRepeatThePage(t *testing.T) {
 	require.NoError(t, err)
 	for _, h := range p.headlines() {
 		for _, peer := range []string{reside, h.bestPeer()} {
-			figure := strings.TrimSuffix(h.figure(peer), " B") // the table of memory has the unit in its header
+			figure := h.figure(peer)
 			require.True(t, strings.Contains(string(text), " "+figure+" "), "%s: expected %s", h.title, figure)
 		}
 	}
