@@ -26,11 +26,11 @@ type Options struct {
 	// the store may exceed the limit by another sixteenth until it ends; beyond that, writes wait for it as long as
 	// their context allows.
 	//
-	// The process uses about 2.5 times MaxMemory, because Go lets the heap double between garbage collections
-	// (GOGC=100); on an overloaded machine, the peak can exceed 3 times. To stay within 2 times, at the cost of more
-	// collection work, call debug.SetMemoryLimit with 1.5 times MaxMemory plus the needs of the rest of the
-	// program. While the typical size of collections, or of strings over 4 KiB, is shifting, the process can use
-	// about 4 times MaxMemory, because Go does not move objects and its heap fragments.
+	// The process needs more than MaxMemory, for garbage and free blocks: about 1.5 times as much for a large cache of
+	// strings, and over 2 times if the store is small or the process is overloaded; see store/README.md. To bound that, at
+	// the cost of more collection work, call debug.SetMemoryLimit with 1.5 times MaxMemory plus the needs of the rest of
+	// the program. While the typical size of collections, or of strings over 4 KiB, is shifting, the process can use
+	// about 3 times MaxMemory, because Go does not move objects and its heap fragments.
 	//
 	// A limit that is too low for any key, such as 1, rejects every write that adds data, even to an empty store.
 	// The default is no limit.

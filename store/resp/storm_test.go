@@ -124,7 +124,7 @@ func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 		most   int64 // bound on resident memory, in tenths of MaxMemory
 	}
 
-	// Without a soft limit the peak is normally 2.5 times MaxMemory, but exceeds 3 times on a busy machine.
+	// The store is small and the writers overload the process, so without a soft limit the peak can exceed 3 times.
 	cases := []stormCase{
 		{store.AllKeysLRU, 1600, 0, 40},
 		{store.AllKeysLFU, 1600, 0, 40},
