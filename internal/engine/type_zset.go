@@ -43,7 +43,7 @@ func (zsetKind) build(parts [][]byte, form int64, lim *Limits) (Collection, erro
 		n = math.MaxInt
 	}
 	z := zset.New(n, maxLen(parts, 2), lim.ZSet)
-	z.Expect(len(parts)/2, lim.ZSet)
+	z.Expect(len(parts)/2, totalLen(parts)-len(parts)/2*8, maxLen(parts, 2), lim.ZSet)
 	return z, nil
 }
 

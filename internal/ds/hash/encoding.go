@@ -46,3 +46,25 @@ func (h *Hash) shrink() {
 	})
 	h.table = nil
 }
+
+// PackedLen returns the length of the hash's packed form, or packed.TooLong for a hash table or a hash that has had a
+// field with a TTL.
+func (h *Hash) PackedLen() int {
+	if h.table != nil || h.expiries != nil {
+		return packed.TooLong
+	}
+	return h.small.PackedLen()
+}
+
+// Pack is like [packed.Seq.Pack].
+func (h *Hash) Pack(b []byte) { h.small.Pack(b) }
+
+// Unpack is like [packed.Seq.Unpack].
+func (h *Hash) Unpack(b []byte, buf *packed.Buffer) {
+	h.table = nil
+	h.expiries = nil
+	h.small.Unpack(b, buf)
+}
+
+// Detach is like [packed.Seq.Detach].
+func (h *Hash) Detach() { h.small.Detach() }

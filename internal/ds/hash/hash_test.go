@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
+	"github.com/residedb/reside/internal/ds/packed"
 )
 
 type timed struct {
@@ -44,6 +45,9 @@ func runModel(t *testing.T, program []byte) {
 			restore(t, h, f)
 		case op == 19:
 			h.Expect(p.Int(9), p.Int(200), p.Int(80), lim)
+		}
+		if p.Int(4) == 0 {
+			dstest.Repack(p, h, packed.MaxLen)
 		}
 		require.Equal(t, len(twin), h.Len())
 		require.Equal(t, next(twin), h.NextDeadline())

@@ -1,6 +1,10 @@
 package list
 
-import "github.com/residedb/reside/internal/ds/packed"
+import (
+	"encoding/binary"
+
+	"github.com/residedb/reside/internal/ds/packed"
+)
 
 // sizes holds the byte limits selected by the list-max-listpack-size values -1 to -5.
 var sizes = [...]int{4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10}
@@ -51,4 +55,57 @@ func (l *List) Encoding() string {
 		return "quicklist"
 	}
 	return "listpack"
+}
+
+// The packed form of a list is a header, with the size of the elements in listpack encoding and the reported encoding,
+// and then the list's only block.
+const (
+	formHeader   = 2
+	quicklistBit = 1 << 15
+)
+
+// PackedLen returns the length of the list's packed form, or packed.TooLong unless it has exactly one block.
+func (l *List) PackedLen() int {
+	if l.blocks.Len() != 1 {
+		return packed.TooLong
+	}
+	return formHeader + l.blocks.At(0).PackedLen()
+}
+
+// Pack is like [packed.Seq.Pack].
+func (l *List) Pack(b []byte) {
+	header := uint16(l.packed)
+	if l.quicklist {
+		header |= quicklistBit
+	}
+	binary.LittleEndian.PutUint16(b, header)
+	l.blocks.At(0).Pack(b[formHeader:])
+}
+
+// Unpack is like [packed.Seq.Unpack].
+func (l *List) Unpack(b []byte, buf *packed.Buffer) {
+	var header uint16
+	if len(b) > 0 {
+		header = binary.LittleEndian.Uint16(b)
+		b = b[formHeader:]
+	}
+	if n := l.blocks.Len(); n != 1 {
+		l.blocks.Delete(0, n)
+		l.blocks.PushBack(block{})
+	}
+
+	only := l.blocks.At(0)
+	only.Unpack(b, buf)
+	l.count = only.Len()
+	l.bytes = only.Bytes()
+	l.packed = int(header &^ quicklistBit)
+	l.quicklist = header&quicklistBit != 0
+}
+
+// Detach is like [packed.Seq.Detach].
+func (l *List) Detach() {
+	for i := range l.blocks.Len() {
+		b := l.blocks.At(i)
+		l.change(b, b.Detach)
+	}
 }

@@ -55,6 +55,9 @@ func runModel(t *testing.T, program []byte) {
 			l.Delete(i, n)
 			twin = slices.Delete(twin, i, i+n)
 		}
+		if p.Int(4) == 0 {
+			dstest.Repack(p, l, packed.MaxLen)
+		}
 		require.Equal(t, len(twin), l.Len())
 		if op == 11 {
 			checkFind(t, l, twin, v, i)

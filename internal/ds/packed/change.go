@@ -80,6 +80,34 @@ func (s *Seq) Insert(i int, b []byte) {
 	}
 }
 
+// Move moves element from, so that it gets the index to.
+func (s *Seq) Move(from, to int) {
+	if from == to {
+		return
+	}
+	s.unshare()
+	mem := s.mem()
+	at := s.offset(from)
+	n := s.length(from)
+	w := s.width()
+	moved := append(make([]byte, 0, 64), mem[at:at+n]...)
+
+	// The lengths are stored in reverse order, so they shift in the opposite direction.
+	if from < to {
+		passed := s.sum(from+1, to+1)
+		copy(mem[at:], mem[at+n:at+n+passed])
+		copy(mem[s.end(to+1)+w:], mem[s.end(to+1):s.end(from+1)])
+		at += passed
+	} else {
+		passed := s.sum(to, from)
+		at -= passed
+		copy(mem[at+n:], mem[at:at+passed])
+		copy(mem[s.end(from+1):], mem[s.end(from):s.end(to)])
+	}
+	copy(mem[at:], moved)
+	s.setLength(to, n)
+}
+
 // Set replaces element i by a copy of b.
 func (s *Seq) Set(i int, b []byte) {
 	if s.shared && s.Len() == 1 { // the element may be long, and needs no copy
@@ -163,7 +191,7 @@ const minMemory = 64
 
 // Shrink reallocates the buffer if less than a quarter of it is in use.
 func (s *Seq) Shrink() {
-	if used := s.used(); s.size > minMemory && used < int(s.size)/4 {
+	if used := s.used(); s.size > minMemory && used < int(s.size)/4 && !s.borrowed {
 		s.Resize(true, used+used/4, 0)
 	}
 }
@@ -194,6 +222,9 @@ func (s *Seq) Expect(n, bytes, longest int) {
 // goes at the back if back is true, and otherwise at the front. n is the expected length in bytes of each future
 // element. It determines how the free space is divided between element data and length fields.
 func (s *Seq) Resize(back bool, size, n int) {
+	if s.borrowed && size <= int(s.size) {
+		size = s.SizeWith(n) // the size of a Buffer is unrelated to that of the sequence
+	}
 	old := *s
 	*s = Seq{wide: old.wide || n > math.MaxUint8}
 	s.copyFrom(&old, size)

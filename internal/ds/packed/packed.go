@@ -1,5 +1,5 @@
 // Package packed stores a short sequence of byte strings in one pointer-free buffer. The sequence is the
-// counterpart of Redis's listpack, and the basis of the compact encodings of lists, sets and hashes. The package
+// counterpart of Redis's listpack, and the basis of the compact encodings of all four collection types. The package
 // also encodes and decodes real listpacks, for streams and RDB files.
 //
 //	[ . . . a p p l e f i g k i w i . . . . . . . 4 3 5 . . ]
@@ -37,7 +37,8 @@ type Seq struct {
 	count uint32
 	wide  bool // each length takes 4 bytes
 
-	shared bool // copy-on-write: a reader shares the buffer, which must not be modified
+	shared   bool // copy-on-write: a reader shares the buffer, which must not be modified
+	borrowed bool // the buffer belongs to a Buffer or a packed form; see Unpack
 }
 
 func (s *Seq) mem() []byte { return unsafe.Slice(s.first, s.size) }

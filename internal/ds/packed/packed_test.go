@@ -15,7 +15,7 @@ func runSeq(t *testing.T, program []byte) {
 	var s Seq
 	var twin [][]byte
 	for p := dstest.NewProgram(program); p.More(); {
-		op, b := p.Int(14), p.Word()
+		op, b := p.Int(16), p.Word()
 		i := p.Int(len(twin) + 1)
 		switch {
 		case op < 2:
@@ -34,6 +34,13 @@ func runSeq(t *testing.T, program []byte) {
 		case op == 7 && i < len(twin):
 			s.Set(i, b)
 			twin[i] = b
+		case op == 14:
+			dstest.Repack(p, &s, MaxLen)
+		case op == 15 && i < len(twin):
+			to := p.Int(len(twin))
+			s.Move(i, to)
+			moved := twin[i]
+			twin = slices.Insert(slices.Delete(twin, i, i+1), to, moved)
 		case op > 11 && len(twin) > 0:
 			at := (len(twin) - 1) * (op & 1)
 			require.Equal(t, string(twin[at]), string(s.Pop(op&1 == 1)))

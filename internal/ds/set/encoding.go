@@ -73,3 +73,49 @@ func (s *Set) append(b []byte) {
 		s.big.Put(b, dict.Hash(b), nil)
 	}
 }
+
+// PackedLen returns the length of the set's packed form, or packed.TooLong for a hash table. The form is one byte for
+// the encoding, and then the integers or the sequence.
+func (s *Set) PackedLen() int {
+	switch s.form {
+	case intset:
+		return 1 + packed.WordLen*len(s.ints)
+	case listpack:
+		return 1 + s.small.PackedLen()
+	}
+	return packed.TooLong
+}
+
+// Pack is like [packed.Seq.Pack].
+func (s *Set) Pack(b []byte) {
+	b[0] = byte(s.form)
+	if s.form == intset {
+		packed.PackWords(b[1:], s.ints)
+	} else {
+		s.small.Pack(b[1:])
+	}
+}
+
+// Unpack is like [packed.Seq.Unpack].
+func (s *Set) Unpack(b []byte, buf *packed.Buffer) {
+	s.big = nil
+	s.form = intset
+	switch {
+	case len(b) == 0: // the first member decides which of the two is used
+		s.ints = packed.UnpackWords(nil, s.ints, buf)
+		s.small.Unpack(nil, buf)
+	case form(b[0]) == intset:
+		s.ints = packed.UnpackWords(b[1:], s.ints, buf)
+		s.small = packed.Seq{}
+	default:
+		s.form = listpack
+		s.ints = nil
+		s.small.Unpack(b[1:], buf)
+	}
+}
+
+// Detach is like [packed.Seq.Detach].
+func (s *Set) Detach() {
+	s.ints = append([]int64(nil), s.ints...)
+	s.small.Detach()
+}

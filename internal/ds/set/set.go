@@ -35,15 +35,21 @@ type Set struct {
 // New returns an empty set in the encoding that suits first, the first member to be added.
 func New(first []byte, lim Limits) *Set {
 	s := new(Set)
-	if _, ok := packed.Integer(first); ok && lim.Intset > 0 {
-		return s
-	}
-	s.form = listpack
-	if len(first) > lim.MaxSize || lim.Packed == 0 {
-		s.form = hashtable
-		s.big = new(dict.Dict)
-	}
+	s.ChooseEncoding(first, lim)
 	return s
+}
+
+// ChooseEncoding gives an empty set the encoding that suits first, the first member to be added.
+func (s *Set) ChooseEncoding(first []byte, lim Limits) {
+	_, isInt := packed.Integer(first)
+	switch {
+	case isInt && lim.Intset > 0:
+		s.form = intset
+	case len(first) > lim.MaxSize || lim.Packed == 0:
+		*s = Set{form: hashtable, big: new(dict.Dict)}
+	default:
+		s.form = listpack
+	}
 }
 
 // Len returns the number of members.

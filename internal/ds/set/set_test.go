@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
+	"github.com/residedb/reside/internal/ds/packed"
 )
 
 // runModel runs a program on a set and on a map. The limits change during the run.
@@ -39,6 +40,9 @@ func runModel(t *testing.T, program []byte) {
 		default:
 			s.Expect(p.Int(9), p.Int(200), p.Int(80), lim)
 			lim = limits[p.Int(len(limits))]
+		}
+		if p.Int(4) == 0 {
+			dstest.Repack(p, s, packed.MaxLen)
 		}
 		require.Equal(t, len(twin), s.Len())
 	}

@@ -1,5 +1,6 @@
-// Package zset implements the Redis sorted set type. A small set is a sorted slice. A large set is a hash table
-// plus an order-statistic B+tree, which takes the place of Redis's skip list. Rank queries are O(log n).
+// Package zset implements the Redis sorted set type. A small set is a sorted slice of scores and a packed sequence
+// of members. A large set is a hash table plus an order-statistic B+tree, which takes the place of Redis's skip list.
+// Rank queries are O(log n).
 //
 // # The large encoding
 //

@@ -1,6 +1,10 @@
 package zset
 
-import "math"
+import (
+	"math"
+
+	"github.com/residedb/reside/internal/ds/packed"
+)
 
 // Encoding returns the name that OBJECT ENCODING reports.
 func (z *ZSet) Encoding() string {
@@ -17,23 +21,21 @@ func (z *ZSet) Restore(encoding string) {
 	}
 }
 
-// grow converts the set from a sorted slice to a hash table and a B+tree.
+// grow converts the set from the small encoding to a hash table and a B+tree.
 func (z *ZSet) grow() {
-	items := z.small.items
-	z.small = small{}
-	z.big = newBig()
-	for i := range items {
-		e := items[i].entry()
-		z.big.put(e.Member, e.Score)
-	}
+	b := newBig()
+	z.small.each(0, true, func(e Entry) bool {
+		b.put(e.Member, e.Score)
+		return true
+	})
+	*z = ZSet{big: b}
 }
 
-// shrink converts the set from a large encoding to a sorted slice.
+// shrink converts the set from a large encoding to the small one.
 func (z *ZSet) shrink() {
 	var s small
 	z.Each(0, true, func(e Entry) bool {
-		s.items = append(s.items, item{e.Score, string(e.Member)})
-		s.names += int64(len(e.Member))
+		s.push(e)
 		return true
 	})
 	*z = ZSet{small: s}
@@ -76,3 +78,36 @@ func (z *ZSet) leaveLex() {
 
 // Large reports whether the set uses a large encoding, even if it has since shrunk.
 func (z *ZSet) Large() bool { return z.big != nil || z.lex != nil }
+
+// PackedLen returns the length of the set's packed form, or packed.TooLong for a large encoding. The form is the members
+// and then the scores.
+func (z *ZSet) PackedLen() int {
+	if z.Large() {
+		return packed.TooLong
+	}
+	return z.small.members.PackedLen() + packed.WordLen*len(z.small.scores)
+}
+
+// Pack is like [packed.Seq.Pack].
+func (z *ZSet) Pack(b []byte) {
+	z.small.members.Pack(b)
+	packed.PackWords(b[z.small.members.PackedLen():], z.small.scores)
+}
+
+// Unpack is like [packed.Seq.Unpack].
+func (z *ZSet) Unpack(b []byte, buf *packed.Buffer) {
+	scoresAt := len(b)
+	if len(b) > 0 {
+		scoresAt -= packed.WordLen * packed.Count(b)
+	}
+	z.big = nil
+	z.lex = nil
+	z.small.members.Unpack(b[:scoresAt], buf)
+	z.small.scores = packed.UnpackWords(b[scoresAt:], z.small.scores, buf)
+}
+
+// Detach is like [packed.Seq.Detach].
+func (z *ZSet) Detach() {
+	z.small.scores = append([]float64(nil), z.small.scores...)
+	z.small.members.Detach()
+}

@@ -1,62 +1,53 @@
 package zset
 
 import (
-	"cmp"
+	"bytes"
 	"slices"
-	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// small is the encoding of a small sorted set: a sorted slice of entries.
+// small is the encoding of a small sorted set: its scores and its members, both in the order of the entries.
 type small struct {
-	items []item
-	names int64 // total length of the members
-}
-
-type item struct {
-	score  float64
-	member string
-}
-
-func (i *item) entry() Entry {
-	if i.member == "" {
-		return Entry{i.score, []byte{}} // not nil, which would mean no member
-	}
-	return Entry{i.score, unsafe.Slice(unsafe.StringData(i.member), len(i.member))}
+	scores  []float64
+	members packed.Seq
 }
 
 // find returns the index of member, or -1 if it does not exist.
-func (s *small) find(member []byte) int {
-	last := len(member) - 1
-	for i, e := range s.items {
-		// Comparing the last byte first saves most calls of memequal.
-		if len(e.member) == len(member) && (last < 0 || e.member[last] == member[last]) && e.member == string(member) {
-			return i
-		}
-	}
-	return -1
-}
+func (s *small) find(member []byte) int { return s.members.Index(member, 1) }
 
 func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if score == 0 {
 		score = 0 // normalize -0: a Redis listpack stores it as the integer 0
 	}
-	key := searchKey{score: score, member: member}
-	at := s.find(member)
-	if at < 0 {
-		s.items = slices.Insert(s.items, s.rank(key, false), item{score, string(member)})
-		s.names += int64(len(member))
-		return 0, false
+	from := s.find(member)
+	had = from >= 0
+	if had {
+		old = s.scores[from]
 	}
-	old = s.items[at].score
-	if old == score {
+	if had && old == score {
 		return old, true
 	}
-	to := s.rank(key, false)
-	s.items[at].score = score
-	if to != at && to != at+1 {
-		shift(s.items, at, to)
+
+	// The rank must be found while the entries are still in order.
+	to := s.rank(searchKey{score: score, member: member}, false)
+	if !had {
+		from = len(s.scores)
+		s.push(Entry{score, member})
 	}
-	return old, true
+	s.scores[from] = score
+	shift(s.scores, from, to)
+	if to > from {
+		to-- // the rank counts the entry itself
+	}
+	s.members.Move(from, to)
+	return old, had
+}
+
+// push adds e after the last entry.
+func (s *small) push(e Entry) {
+	s.scores = append(s.scores, e.Score)
+	s.members.PushBack(e.Member)
 }
 
 func (s *small) remove(member []byte) bool {
@@ -64,17 +55,30 @@ func (s *small) remove(member []byte) bool {
 	if i < 0 {
 		return false
 	}
-	s.names -= int64(len(member))
-	s.items = slices.Delete(s.items, i, i+1)
+	s.removeRange(i, 1)
 	return true
+}
+
+// removeRange removes n entries, starting at index i.
+func (s *small) removeRange(i, n int) {
+	s.scores = slices.Delete(s.scores, i, i+n)
+	s.members.Delete(i, n)
 }
 
 // rank returns the number of entries less than key, or less than or equal to key if inclusive is true.
 func (s *small) rank(key searchKey, inclusive bool) int {
-	lo, hi := 0, len(s.items)
+	hi := upperBound(s.scores, key.score)
+	if key.edge > 0 || hi == 0 || s.scores[hi-1] != key.score {
+		return hi
+	}
+	lo := lowerBound(s.scores[:hi], key.score)
+	if key.edge < 0 {
+		return lo
+	}
+
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := s.items[mid].compare(key); c < 0 || (c == 0 && inclusive) {
+		if c := bytes.Compare(s.members.At(mid), key.member); c < 0 || (c == 0 && inclusive) {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -83,31 +87,34 @@ func (s *small) rank(key searchKey, inclusive bool) int {
 	return lo
 }
 
-func (i *item) compare(with searchKey) int {
-	switch {
-	case i.score < with.score:
-		return -1
-	case i.score > with.score:
-		return 1
-	case with.edge != 0:
-		return -with.edge
+// each calls fn with the entries starting at index i, forward or backward, until fn returns false.
+func (s *small) each(i int, forward bool, fn func(Entry) bool) {
+	if i < 0 || i >= len(s.scores) {
+		return
 	}
-	return cmp.Compare(i.member, view(with.member))
-}
-
-// view returns b as a string without copying.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-func (s *small) append(list []Entry, i, n int, forward bool) []Entry {
 	step := 1
 	if !forward {
 		step = -1
 	}
-	for ; n > 0 && i >= 0 && i < len(s.items); i += step {
-		list = append(list, s.items[i].entry())
-		n--
+	s.members.Each(i, forward, func(member []byte) bool {
+		e := Entry{s.scores[i], member}
+		i += step
+		return fn(e)
+	})
+}
+
+func (s *small) append(list []Entry, i, n int, forward bool) []Entry {
+	if n <= 0 {
+		return list
 	}
+	s.each(i, forward, func(e Entry) bool {
+		list = append(list, e)
+		n--
+		return n > 0
+	})
 	return list
 }
 
-func (s *small) bytes() int64 { return int64(cap(s.items))*int64(unsafe.Sizeof(item{})) + s.names }
+func (s *small) clone() small { return small{slices.Clone(s.scores), s.members.Clone()} }
+
+func (s *small) bytes() int64 { return int64(cap(s.scores))*packed.WordLen + s.members.Bytes() }

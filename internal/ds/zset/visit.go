@@ -6,7 +6,7 @@ import "github.com/residedb/reside/internal/ds/dict"
 // is copied. If the set has a dict, it visits only that, which also holds the scores, so the entries are not in score
 // order. The lexicographic encoding is visited in order.
 type Visit struct {
-	small []item      // the copied entries of a small set
+	small small       // the copied entries of a small set
 	names *dict.Visit // nil unless the set has a dict
 	lex   *lexVisit   // nil unless the set has the lexicographic encoding
 }
@@ -19,7 +19,7 @@ func (z *ZSet) Visit(fixed bool) *Visit {
 		return &Visit{lex: z.lex.visit(fixed)}
 	}
 	if z.big == nil {
-		return &Visit{small: z.Clone().small.items}
+		return &Visit{small: z.small.clone()}
 	}
 	return &Visit{names: z.big.names.Visit(fixed)}
 }
@@ -32,7 +32,7 @@ func (v *Visit) Len() int {
 	if v.lex != nil {
 		return v.lex.count
 	}
-	return len(v.small)
+	return len(v.small.scores)
 }
 
 // Whole reports whether v is independent of the sorted set. If so, reading needs no lock, and later writes
@@ -61,9 +61,10 @@ func (v *Visit) Each(fn func(Entry)) {
 		}
 		return
 	}
-	for i := range v.small {
-		fn(v.small[i].entry())
-	}
+	v.small.each(0, true, func(e Entry) bool {
+		fn(e)
+		return true
+	})
 }
 
 // Close ends the snapshot iteration. The caller must hold the lock that protects the set.

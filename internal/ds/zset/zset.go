@@ -54,7 +54,7 @@ func (z *ZSet) Len() int {
 	if z.big != nil {
 		return z.big.order.count
 	}
-	return len(z.small.items)
+	return len(z.small.scores)
 }
 
 // Bytes returns the heap memory of the set. O(1).
@@ -96,7 +96,7 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 		return 0, z.lex.has(member)
 	}
 	if i := z.small.find(member); i >= 0 {
-		return z.small.items[i].score, true
+		return z.small.scores[i], true
 	}
 	return 0, false
 }
@@ -111,7 +111,7 @@ func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had b
 		z.leaveLex()
 	}
 	if z.big == nil {
-		tooMany := len(z.small.items) >= lim.Packed && z.small.find(member) < 0
+		tooMany := len(z.small.scores) >= lim.Packed && z.small.find(member) < 0
 		if tooMany || len(member) > lim.MaxSize {
 			z.grow()
 		}
@@ -132,10 +132,12 @@ func (z *ZSet) AppendSorted(list [][]byte, stride int) [][]byte {
 	return z.lex.appendSorted(list, stride)
 }
 
-// Expect preallocates space for n more members if they fit the small encoding.
-func (z *ZSet) Expect(n int, lim Limits) {
+// Expect preallocates space for n more members if they fit the small encoding. bytes is their total length, and longest
+// is the length of the longest one.
+func (z *ZSet) Expect(n, bytes, longest int, lim Limits) {
 	if !z.Large() && z.Len()+n <= lim.Packed {
-		z.small.items = slices.Grow(z.small.items, n)
+		z.small.scores = slices.Grow(z.small.scores, n)
+		z.small.members.Expect(n, bytes, longest)
 	}
 }
 
@@ -152,6 +154,10 @@ func (z *ZSet) Remove(member []byte) bool {
 
 // RemoveRange deletes the members with ranks in [first, last], which must all exist. O(log n) per member.
 func (z *ZSet) RemoveRange(first, last int) {
+	if !z.Large() && first <= last {
+		z.small.removeRange(first, last-first+1)
+		return
+	}
 	for ; first <= last; last-- {
 		z.Remove(z.ByRank(first).Member)
 	}
@@ -350,11 +356,12 @@ func (z *ZSet) Scan(cursor uint64, n int, fn func(Entry)) uint64 {
 		}
 		return z.big.names.Scan(cursor, n, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 	}
-	for i := range z.small.items {
-		if e := z.small.items[i].entry(); !dict.Scanned(cursor, e.Member) {
+	z.small.each(0, true, func(e Entry) bool {
+		if !dict.Scanned(cursor, e.Member) {
 			fn(e)
 		}
-	}
+		return true
+	})
 	return 0
 }
 
@@ -366,5 +373,5 @@ func (z *ZSet) Clone() *ZSet {
 	if z.lex != nil {
 		return &ZSet{lex: z.lex.clone()}
 	}
-	return &ZSet{small: small{slices.Clone(z.small.items), z.small.names}}
+	return &ZSet{small: z.small.clone()}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
+	"github.com/residedb/reside/internal/ds/packed"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -53,7 +54,7 @@ func runModel(t *testing.T, program []byte) {
 			require.Equal(t, had, z.Remove(member))
 			delete(m, string(member))
 		case op == 17:
-			z.Expect(p.Int(9), lim)
+			z.Expect(p.Int(9), 20, 5, lim)
 		case op == 18 && p.Int(2) == 0 && len(m) > 0:
 			first := p.Int(len(m))
 			last := first + p.Int(min(4, len(m)-first))
@@ -73,6 +74,9 @@ func runModel(t *testing.T, program []byte) {
 			}
 			z.Restore(was)
 			require.Equal(t, was, z.Encoding())
+		}
+		if p.Int(4) == 0 {
+			dstest.Repack(p, z, packed.MaxLen)
 		}
 		require.Equal(t, len(m), z.Len())
 	}
@@ -130,7 +134,7 @@ func check(t *testing.T, z *ZSet, m twin) {
 	case z.lex != nil:
 		checkLex(t, z.lex)
 	default:
-		require.EqualValues(t, names, z.small.names)
+		require.EqualValues(t, names, z.small.members.Data())
 	}
 }
 
