@@ -20,7 +20,7 @@ func IsChecked(ctx context.Context, t *Target, key engine.Key, kind engine.Kind,
 			return key.Elems.IsChecked
 		}
 	}
-	withEntry(ctx, t, &key, func(*engine.Entry) {})
+	withEntry(ctx, t, &key, func(*engine.Tx, *engine.Entry) {})
 	return key.Elems.IsChecked
 }
 
@@ -30,16 +30,16 @@ func Check(
 	ctx context.Context, t *Target, key *engine.Key, kind engine.Kind, typ engine.ElemType, check func() (passed, all bool),
 ) {
 	var number uint32
-	withEntry(ctx, t, key, func(e *engine.Entry) {
+	withEntry(ctx, t, key, func(tx *engine.Tx, e *engine.Entry) {
 		if e != nil && e.Kind() == kind {
-			number = e.BeginCheck()
+			number = tx.Unpack(*key).BeginCheck()
 		}
 	})
 	passed, all := check()
 	if !passed || number == 0 {
 		return
 	}
-	withEntry(ctx, t, key, func(e *engine.Entry) {
+	withEntry(ctx, t, key, func(_ *engine.Tx, e *engine.Entry) {
 		if e != nil && e.Kind() == kind {
 			e.EndCheck(number, typ, all)
 		}
@@ -48,14 +48,14 @@ func Check(
 
 // withEntry calls f with the entry of key, or nil, under the exclusive lock of its stripe. It does nothing for a
 // remote store.
-func withEntry(ctx context.Context, t *Target, key *engine.Key, f func(*engine.Entry)) {
+func withEntry(ctx context.Context, t *Target, key *engine.Key, f func(*engine.Tx, *engine.Entry)) {
 	if t.Remote != nil {
 		return
 	}
 	_ = t.runKey(ctx, runner.ReadOnly, key, func(tx *engine.Tx) error {
 		e, err := tx.LookupNoEffects(*key)
 		if err == nil {
-			f(e)
+			f(tx, e)
 		}
 		return err
 	})

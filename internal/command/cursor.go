@@ -103,7 +103,7 @@ func (c *cursor) lookup(tx *engine.Tx, key *engine.Key) (engine.Collection, erro
 // the stripe or return ErrRestart; see [engine.Tx.BeginRead].
 func (c *cursor) beginRead(tx *engine.Tx, value engine.Collection, n int, more bool) error {
 	if more && !c.registered {
-		c.local = c.self.register(tx, value)
+		c.local = c.self.register(tx, tx.Unpack(c.key).Collection()) // value may be a temporary copy
 		c.registered = true
 	}
 	return tx.BeginRead(value, n)

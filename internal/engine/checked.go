@@ -53,7 +53,7 @@ func (k *Key) elemType() ElemType {
 
 // foundElems is [Elems.found] for the entry e, which may be nil.
 func (tx *Tx) foundElems(e *Entry, elems *Elems) bool {
-	if e == nil || e.Kind() == String {
+	if e == nil || e.packed() || e.Kind() == String {
 		return elems.found(e == nil, false)
 	}
 	obj := e.asObject()
@@ -83,6 +83,9 @@ func (c WriteGuard) withElems(elems *Elems, name event.Name) (WriteGuard, Collec
 // ElemsOf returns the Elems for adding an element of the list e to another list, or nil if its type is unknown. The
 // result is valid until the next call.
 func (tx *Tx) ElemsOf(e *Entry) *Elems {
+	if e.packed() {
+		return nil
+	}
 	state := e.asObject().checkState()
 	if state.typ == nil || state.typ == checking || state.unchecked > 0 {
 		return nil
@@ -139,7 +142,7 @@ func (b *object) isChecked(t ElemType) bool {
 	return c.typ == t && (c.unchecked == 0 || int64(c.unchecked) < int64(b.coll.Len()))
 }
 
-// BeginCheck notes that the caller is about to read elements of e, which must be a collection, and returns the argument
+// BeginCheck notes that the caller is about to read elements of e, a result of [Tx.Unpack], and returns the argument
 // for EndCheck. The caller may release the lock in between.
 func (e *Entry) BeginCheck() (check uint32) {
 	check = lastCheck.Add(1)
@@ -150,6 +153,9 @@ func (e *Entry) BeginCheck() (check uint32) {
 // EndCheck records that all elements of e, or only a sample, have the encoding of the type t. It does nothing if e has
 // changed since BeginCheck. e must be a collection.
 func (e *Entry) EndCheck(check uint32, t ElemType, all bool) {
+	if e.packed() {
+		return
+	}
 	obj := e.asObject()
 	c := obj.checkState()
 	if c.typ != checking || c.check != check {

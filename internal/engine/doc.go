@@ -132,11 +132,20 @@
 //
 // # Memory layout
 //
-// A short string is packed with its key into one pointer-free block, and the hash table that finds it consists of
-// words that hold a hash and a reference (see [Entry] and package dict). The garbage collector therefore has
-// nothing to trace, however many keys there are. Collections and long strings are Go objects that are found through
-// the same words: RENAME moves them in O(1), and a fork shares them. A table grows one segment at a time, so no
-// insertion rehashes more than a segment.
+// A short string or a small hash, list, set or sorted set is packed with its key into one pointer-free block, and the
+// hash table that finds it consists of words that hold a hash and a reference (see [Entry] and package dict). The
+// garbage collector therefore has nothing to trace, however many keys there are. Other values are Go objects that are
+// found through the same words: RENAME moves them in O(1), and a fork shares them. A table grows one segment at a time,
+// so no insertion rehashes more than a segment.
+//
+// Commands do not see the packed form of a collection. A read or a fast write gets a working copy. A transaction
+// converts the collection to an object before it changes it, and packs it again at its end (entry_collection.go). A
+// collection stays an object if:
+//
+//   - its packed form would exceed 1 KiB, its key is too long, or it is a hash table or a tree;
+//   - it has had a field TTL, or has a cursor or the record of a member check (checked.go);
+//   - it belongs to a table or a queue;
+//   - it gets most of the writes to the small collections of its stripe (entry_hot.go).
 //
 // The cost of a read is a chain of CPU cache misses: the caller's key, the word, the block. The expiration time is
 // therefore stored in the block, and not only in the expiry heap. The read path also has as few instructions as
@@ -246,5 +255,5 @@
 //	expire_     the expiry heap and timer
 //	evict_      access tracking, batches, the candidate pool, the memory overdraft and waiting for memory
 //
-// The data layout is in stripe.go, index.go and entry.go, and the stripe lock in stripe_lock.go.
+// The data layout is in stripe.go, index.go and the entry files, and the stripe lock in stripe_lock.go.
 package engine

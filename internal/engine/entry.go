@@ -7,16 +7,16 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// Entry is a key and its value as stored in memory. It is the header of either a packed string or an object:
+// Entry is a key and its value as stored in memory. It is the header of either a packed entry or an object:
 //
 //	packed  | flags | key length | value length | access | expiry? | key | value |
 //	        |   1   |     1      |      2       |   4    |   12    |             |
 //
 //	object  | flags | ...        | access | Go pointers to key, value, database
 //
-// Short strings are packed: the whole entry is one pointer-free block in the slab heap of its space, and a read
-// touches one or two cache lines. Collections and long strings are objects, so that they can move from key to key
-// without copying.
+// Short strings and small collections are packed: the whole entry is one pointer-free block in the slab heap of its
+// space, and a read touches few cache lines. Other values are objects, so that they can change and move from key to
+// key without copying.
 //
 // An Entry is valid while its stripe is locked, until its key is changed or another key is added.
 type Entry struct {
@@ -34,10 +34,10 @@ const (
 	formShift            = 4
 	formBits  entryFlags = 3 << formShift
 	packedBit entryFlags = 1 << 6
-	expiryBit entryFlags = 1 << 7 // the packed string has an expiration time
+	expiryBit entryFlags = 1 << 7 // the packed entry has an expiration time
 )
 
-// object is an entry on the Go heap: a collection or a long string.
+// object is an entry on the Go heap: a collection that is not packed, or a long string.
 type object struct {
 	Entry
 	heapPos    int32 // index in the space's expiry heap plus 1, or 0 if absent
@@ -66,9 +66,14 @@ const (
 	objectSize = wordSize + 8 + int64(unsafe.Sizeof(object{})) // includes the slot in index.objects
 )
 
-// asObject converts e to the object (a collection or long string) that embeds it. e must not be a packed string,
-// which is stored in a slab block instead.
-func (e *Entry) asObject() *object { return (*object)(unsafe.Pointer(e)) }
+// asObject returns the object that embeds e. It panics if e is packed, because the bytes of its block would otherwise
+// be used as pointers.
+func (e *Entry) asObject() *object {
+	if e.packed() {
+		panic("engine: a packed entry is used as an object")
+	}
+	return (*object)(unsafe.Pointer(e))
+}
 
 func (e *Entry) packed() bool { return e.flags&packedBit != 0 }
 
@@ -88,7 +93,8 @@ func (e *Entry) Key() []byte {
 	return unsafe.Slice(unsafe.StringData(key), len(key))
 }
 
-// Bytes returns the value of a string entry. The slice is valid until the transaction ends or changes the value.
+// Bytes returns the value of a string entry, or the packed form of a packed collection. The slice is valid until the
+// transaction ends or changes the value.
 func (e *Entry) Bytes() []byte {
 	if e.packed() {
 		return e.slice(e.keyOffset()+int(e.keyLen), int(e.valueLen))
@@ -96,13 +102,20 @@ func (e *Entry) Bytes() []byte {
 	return e.asObject().str.bytes()
 }
 
-// Collection returns the entry's collection, or nil if the entry is a string.
+// Collection returns the entry's collection, or nil if the entry is a string. For a packed collection, each call
+// allocates a copy, which does not reflect later changes. [Tx.LookupAs] avoids both.
 func (e *Entry) Collection() Collection {
-	if e.Kind() == String {
+	switch {
+	case e.Kind() == String:
 		return nil
+	case e.packed():
+		return e.unpacked().coll
 	}
 	return e.asObject().coll
 }
+
+// MayBeLarge reports whether e is a collection that is not packed. Unlike Collection, it never allocates.
+func (e *Entry) MayBeLarge() bool { return !e.packed() && e.Kind() != String }
 
 // Deadline returns the key's expiration time in Unix milliseconds, or 0 if it has no TTL.
 func (e *Entry) Deadline() int64 {
@@ -124,8 +137,7 @@ func (e *Entry) Memory() int64 {
 	return e.asObject().mem
 }
 
-// linked reports whether the entry is still in a database. It is always true for a packed (short, slab-allocated)
-// string.
+// linked reports whether the entry is still in a database. It is always true for a packed entry.
 func (e *Entry) linked() bool { return e.packed() || e.asObject().space != nil }
 
 // countVolatile records whether b has a TTL, and updates its database's count of keys with a TTL if that has

@@ -7,16 +7,19 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/ds/packed"
 )
 
 // TestEmbeddedObjects checks that a collection and a short key are allocated together with their object, that long
 // keys are not, and that renaming preserves the value.
 func TestEmbeddedObjects(t *testing.T) {
+	long := make([]byte, packed.TooLong)
 	for _, name := range []string{"", "k", strings.Repeat("x", maxEmbeddedKey), strings.Repeat("x", maxEmbeddedKey+1)} {
 		for kind, fill := range map[Kind]func(*Tx, Key) error{
-			List: func(tx *Tx, k Key) error { _, err := tx.ListPush(k, true, []byte("v")); return err },
-			Set:  func(tx *Tx, k Key) error { _, err := tx.SetAdd(k, []byte("v")); return err },
-			Hash: func(tx *Tx, k Key) error { _, err := tx.HashPut(k, []byte("f"), []byte("v")); return err },
+			List: func(tx *Tx, k Key) error { _, err := tx.ListPush(k, true, long); return err },
+			Set:  func(tx *Tx, k Key) error { _, err := tx.SetAdd(k, long); return err },
+			Hash: func(tx *Tx, k Key) error { _, err := tx.HashPut(k, []byte("f"), long); return err },
 		} {
 			t.Run(fmt.Sprint(kind, " ", len(name)), func(t *testing.T) {
 				e := newEngine(t, Options{})

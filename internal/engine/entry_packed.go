@@ -34,7 +34,7 @@ const (
 	maxAlwaysPacked = 1024
 )
 
-// packedExpiry is stored between the header and the key of a packed string that has a TTL. It uses 32-bit fields
+// packedExpiry is stored between the header and the key of a packed entry that has a TTL. It uses 32-bit fields
 // because blocks are only 4-byte aligned.
 type packedExpiry struct {
 	low, high uint32 // halves of the expiration time
@@ -50,7 +50,7 @@ func (e *Entry) expiry() *packedExpiry {
 	return (*packedExpiry)(unsafe.Add(unsafe.Pointer(e), headerSize))
 }
 
-// keyOffset returns the offset of the key within the block of a packed string.
+// keyOffset returns the offset of the key within the block of a packed entry.
 func (e *Entry) keyOffset() int {
 	if e.flags&expiryBit != 0 {
 		return headerSize + expiryLen
@@ -58,7 +58,7 @@ func (e *Entry) keyOffset() int {
 	return headerSize
 }
 
-// length returns the number of bytes that a packed string occupies in its block.
+// length returns the number of bytes that a packed entry occupies in its block.
 func (e *Entry) length() int { return e.keyOffset() + int(e.keyLen) + int(e.valueLen) }
 
 func (e *Entry) slice(at, n int) []byte {
@@ -68,22 +68,23 @@ func (e *Entry) slice(at, n int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(e), at)), n)
 }
 
-// entryIn returns the Entry that is stored in block, which must hold a string in the packed layout. The result
+// entryIn returns the Entry that is stored in block, which must hold a packed entry. The result
 // points into block.
 func entryIn(block []byte) *Entry { return (*Entry)(unsafe.Pointer(unsafe.SliceData(block))) }
 
-// packedSpec describes a packed string, except for the bytes of its value.
+// packedSpec describes a packed entry, except for the bytes of its value.
 type packedSpec struct {
 	key      []byte
 	valueLen int // length of the value
 	deadline int64
+	kind     Kind
 	form     form
 	access   uint32
 }
 
-// specOf returns the packedSpec that describes the packed string e: its key, value length and metadata.
+// specOf returns the packedSpec that describes the packed entry e: its key, value length and metadata.
 func specOf(e *Entry) packedSpec {
-	return packedSpec{e.Key(), int(e.valueLen), e.Deadline(), e.form(), e.access}
+	return packedSpec{e.Key(), int(e.valueLen), e.Deadline(), e.Kind(), e.form(), e.access}
 }
 
 func (p packedSpec) length() int {
@@ -94,12 +95,12 @@ func (p packedSpec) length() int {
 	return n
 }
 
-// write lays out the packed string that p describes in block: it writes the header, expiration time and key, and
+// write lays out the packed entry that p describes in block: it writes the header, expiration time and key, and
 // returns the entry. The caller writes the value.
 func (p packedSpec) write(block []byte) *Entry {
 	e := entryIn(block)
 	*e = Entry{
-		flags:    entryFlags(String) | packedBit | entryFlags(p.form)<<formShift,
+		flags:    entryFlags(p.kind) | packedBit | entryFlags(p.form)<<formShift,
 		keyLen:   uint8(len(p.key)),
 		valueLen: uint16(p.valueLen),
 		access:   p.access,
@@ -125,7 +126,7 @@ func (e *Entry) setValue(value []byte) {
 	}
 }
 
-// fits reports whether the block of the packed string e can hold a new value of n bytes with the given expiration
+// fits reports whether the block of the packed entry e can hold a new value of n bytes with the given expiration
 // time, which is 0 for no TTL.
 func (e *Entry) fits(n int, deadline int64) bool {
 	// A smaller size class does not fit either. The slab heap derives the size of a block from the entry's length
@@ -142,7 +143,7 @@ func (e *Entry) setPackedDeadline(at int64) {
 	e.expiry().low, e.expiry().high = uint32(at), uint32(at>>32)
 }
 
-// detach returns an entry that stays valid after e is deleted. For a packed string, whose slab memory is freed on
+// detach returns an entry that stays valid after e is deleted. For a packed entry, whose slab memory is freed on
 // deletion, that is a copy. Otherwise it is e itself.
 func (e *Entry) detach() *Entry {
 	if !e.packed() {
@@ -151,10 +152,10 @@ func (e *Entry) detach() *Entry {
 	return e.copyTo(make([]uint32, e.words()))
 }
 
-// words returns the length of the packed string e in 4-byte words.
+// words returns the length of the packed entry e in 4-byte words.
 func (e *Entry) words() int { return (e.length() + 3) / 4 }
 
-// copyTo copies the packed string e to b, which must have e.words() elements, and returns the copy.
+// copyTo copies the packed entry e to b, which must have e.words() elements, and returns the copy.
 func (e *Entry) copyTo(b []uint32) *Entry {
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b))), 4*len(b)), e.slice(0, e.length()))
 	copied := (*Entry)(unsafe.Pointer(unsafe.SliceData(b)))

@@ -157,7 +157,7 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 		return n
 	}
 
-	// The key of a packed string points into the block that the deletion frees.
+	// The key of a packed entry points into the block that the deletion frees.
 	k := sp.keyOf(e)
 	k.B = tx.Copy(k.B)
 	tx.deleteExpired(s, k, e)

@@ -55,7 +55,7 @@ func (sp *space) nextExpiry() (*Entry, int64) {
 	return sp.keys.entry(sp.expiries.refs[0]), sp.expiries.times[0]
 }
 
-// heapPos returns a pointer to the entry's position in the expiry heap, or nil for a packed string without a TTL.
+// heapPos returns a pointer to the entry's position in the expiry heap, or nil for a packed entry without a TTL.
 func (e *Entry) heapPos() *int32 {
 	switch {
 	case !e.packed():

@@ -11,8 +11,14 @@ import (
 type ReadGuard struct {
 	stripe  *stripe
 	readers *bravo.Readers // nil if the lock is exclusive
-	entry   *Entry         // nil if the key does not exist
-	second  uint32         // the access time to record in entry, or 0 to record no access
+	copy    *workingCopy   // nil unless the key holds a packed collection
+	readAccess
+}
+
+// readAccess is part of ReadGuard. It is a separate struct for the same reason as guardFlags.
+type readAccess struct {
+	entry  *Entry // nil if the key does not exist
+	second uint32 // the access time to record in entry, or 0 to record no access
 }
 
 // Acquire is the fast path for reading a few elements of a collection. If ok is true, it has locked the key's stripe,
@@ -65,17 +71,25 @@ func (e *Engine) Acquire(
 			if k.Elems != nil {
 				k.Elems.IsChecked = true
 			}
-			return ReadGuard{s, readers, nil, second}, nil, true
+			return ReadGuard{s, readers, nil, readAccess{nil, second}}, nil, true
 		}
 	case kind == anyValue: // AcquireString checks the entry
-		return ReadGuard{s, readers, ent, second}, nil, true
+		return ReadGuard{s, readers, nil, readAccess{ent, second}}, nil, true
 	case ent.flags == entryFlags(kind):
 		// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
 		if obj := ent.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
 			if k.Elems != nil {
 				k.Elems.IsChecked = obj.isChecked(k.Elems.Type)
 			}
-			return ReadGuard{s, readers, ent, second}, obj.coll, true
+			return ReadGuard{s, readers, nil, readAccess{ent, second}}, obj.coll, true
+		}
+	case ent.flags&^expiryBit == entryFlags(kind)|packedBit && kind != String:
+		if at := ent.Deadline(); at == 0 || e.readable(at) {
+			if k.Elems != nil {
+				k.Elems.IsChecked = false
+			}
+			w := newWorkingCopy(kind, ent.Bytes(), true)
+			return ReadGuard{s, readers, w, readAccess{ent, second}}, w.coll, true
 		}
 	}
 
@@ -95,7 +109,7 @@ func (e *Engine) AcquireString(
 		return guard, nil, guard.stripe != nil
 	}
 
-	if ent.packed() || (long && ent.Kind() == String) {
+	if ent.Kind() == String && (long || ent.packed()) {
 		if at := ent.Deadline(); at == 0 || e.readable(at) {
 			return guard, ent.Bytes(), true
 		}
@@ -111,11 +125,15 @@ func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveA
 // Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to
 // unlock the stripe in a panic.
 func (l *ReadGuard) Cancel() {
-	switch {
-	case l.stripe == nil:
-	case l.readers != nil:
+	if l.stripe == nil {
+		return
+	}
+	if l.copy != nil {
+		l.copy.free()
+	}
+	if l.readers != nil {
 		l.readers.RUnlock(&l.stripe.gate, 0, 0)
-	default:
+	} else {
 		l.stripe.gate.Unlock()
 	}
 	l.stripe = nil
@@ -133,6 +151,9 @@ func (l *ReadGuard) Release() (position int64) {
 		misses = 1
 	} else if l.second != 0 && l.second != l.entry.loadAccess() { // they are equal for a hot key under LRU
 		l.recordAccess()
+	}
+	if l.copy != nil {
+		l.copy.free()
 	}
 
 	// The lock guards s.seq. Clearing l.stripe keeps a deferred Cancel from unlocking a second time.

@@ -213,9 +213,9 @@ func (e *Engine) valueAt(block []byte, key string) (value string, access uint32,
 
 	// The header is copied so that the lengths that are checked are also the ones that are used.
 	head := *(*Entry)(unsafe.Pointer(unsafe.SliceData(block)))
-	if head.flags&expiryBit != 0 {
+	if head.flags&(expiryBit|kindBits) != entryFlags(String) {
 		block = e.skipExpiry(block)
-		if len(block) < start {
+		if head.Kind() != String || len(block) < start {
 			return "", 0, NeedsLock
 		}
 	}

@@ -48,7 +48,9 @@ func (s *stripe) fingerprint() uint64 {
 				number(uint64(e.flags)<<8 | uint64(e.keyLen))
 				number(uint64(e.Deadline()))
 				_, _ = digest.Write(e.Key())
-				_, _ = digest.Write(e.Bytes())
+				if e.Kind() == String { // optimistic readers do not read the value of a collection
+					_, _ = digest.Write(e.Bytes())
+				}
 			}
 		}
 	}

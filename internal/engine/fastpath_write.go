@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
@@ -28,6 +29,7 @@ type WriteGuard struct {
 // fields in registers.
 type guardFlags struct {
 	existed bool // obj was not created for this write
+	isCopy  bool // obj belongs to a workingCopy
 	logging bool
 	changed bool
 }
@@ -48,9 +50,8 @@ func (e *Engine) AcquireWrite(
 
 	guard.second = second
 	guard.existed = ent != nil
-	if !guard.existed {
-		// No other caller sees the empty collection, because Release and Cancel delete it if nothing was added.
-		ent = guard.stripe.linkEmpty(k, kind, second)
+	if !guard.existed || ent.packed() {
+		return guard.withoutObject(k, kind, name, ent)
 	}
 	guard.obj = ent.asObject()
 	if k.Elems != nil || guard.obj.checkState().typ != nil {
@@ -58,6 +59,40 @@ func (e *Engine) AcquireWrite(
 	}
 	return guard, guard.obj.coll
 }
+
+// withoutObject returns the results of AcquireWrite for k, whose entry old is a packed collection or nil.
+func (c WriteGuard) withoutObject(k *Key, kind Kind, name event.Name, old *Entry) (WriteGuard, Collection) {
+	s := c.stripe
+	sp := s.spaces[k.DB]
+	if old != nil && k.Elems != nil && !k.Elems.found(false, false) {
+		s.unlock()
+		return WriteGuard{}, nil
+	}
+
+	// The record of a member check needs an object.
+	needsObject := k.Hash == sp.hot.hash || (old == nil && (k.Elems != nil || !mayPack(k.B, kind)))
+	if !needsObject && sp.hot.vote(k.Hash) {
+		needsObject = s.makeHot(sp, k.Hash)
+		old = sp.keys.get(k) // it may have moved
+	}
+
+	switch {
+	case !needsObject:
+		c.obj = &s.copyForWrite(k, kind, old).object
+		c.isCopy = true
+	case old != nil:
+		c.obj = old.unpacked()
+		s.replacePacked(*k, old, c.obj)
+	default:
+		// No other caller sees the empty collection, because Release and Cancel delete it if nothing was added.
+		c.obj = s.linkEmpty(k, kind, c.second).asObject()
+		return c.withElems(k.Elems, name)
+	}
+	return c, c.obj.coll
+}
+
+// workingCopy returns the copy that embeds c.obj. c.isCopy must be set.
+func (c *WriteGuard) workingCopy() *workingCopy { return (*workingCopy)(unsafe.Pointer(c.obj)) }
 
 // linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
 // stripe's lock. If linkEmpty panics, it closes the engine and unlocks the stripe.
@@ -122,7 +157,7 @@ func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte)
 func (c *WriteGuard) Release() (point CommitPoint) {
 	s := c.stripe
 
-	// A new collection has got its access field from linkEmpty, and must not be counted twice.
+	// A new collection gets its access field from linkEmpty or store, and must not be counted twice.
 	if c.existed && (c.second != 0 || s.eng.config.Load().Policy.TracksUse()) {
 		if c.changed || !s.eng.config.Load().Policy.lrm() {
 			c.obj.access = s.accessFast(nil, &c.obj.Entry, c.second)
@@ -131,12 +166,17 @@ func (c *WriteGuard) Release() (point CommitPoint) {
 
 	switch obj := c.obj; {
 	case obj == nil:
+	case c.isCopy:
+		c.releaseCopy()
 	case obj.coll.Len() == 0:
 		// This applies even without a change, because AcquireWrite may have created the collection. The deletion
 		// needs no effect of its own: replaying the removal of the last element repeats it.
 		s.unlinkEmpty(obj)
 	case c.changed:
 		s.account(obj, obj.collectionOverhead()+obj.coll.Bytes())
+		if obj.mem <= maxPackableObject && !obj.isHot() {
+			s.packObject(obj)
+		}
 	}
 
 	// The record must reach the journal under the stripe lock. Two writes to one key could otherwise be logged in the
@@ -164,10 +204,25 @@ func (c *WriteGuard) Release() (point CommitPoint) {
 	return point
 }
 
+// releaseCopy stores the working copy, or only its access field if it is unchanged, and frees it.
+func (c *WriteGuard) releaseCopy() {
+	w := c.workingCopy()
+	if w.origin != nil {
+		w.origin.access = w.access
+	}
+	if c.changed {
+		c.stripe.store(w, c.second)
+	}
+	w.free()
+}
+
 // Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a
 // transaction instead. It deletes a collection that AcquireWrite has created.
 func (c *WriteGuard) Cancel() {
-	if c.obj != nil && !c.existed {
+	switch {
+	case c.isCopy:
+		c.workingCopy().free()
+	case c.obj != nil && !c.existed:
 		c.stripe.unlinkEmpty(c.obj)
 	}
 	c.stripe.unlock()
@@ -269,13 +324,14 @@ const (
 	anyValue  = Kind(0xff)
 )
 
-// isPlain reports whether e is a packed string or an unshared collection of the given kind, without any TTL. It is
-// the common case of fastWritable, and is inlined.
+// isPlain reports whether e has the given kind and no TTL, and is either packed or an unshared collection. It is the
+// common case of fastWritable, and is inlined.
 func (e *Entry) isPlain(kind Kind) bool {
-	if kind == String || kind == anyValue {
-		return e.flags&(packedBit|expiryBit) == packedBit
+	if e.packed() {
+		return e.flags&(expiryBit|kindBits) == entryFlags(kind)
 	}
-	return e.flags == entryFlags(kind) && e.asObject().heapPos == 0 && !e.asObject().shared && e.asObject().preimage == nil
+	obj := (*object)(unsafe.Pointer(e)) // asObject would exceed the budget for inlining
+	return e.flags == entryFlags(kind) && kind != String && obj.heapPos == 0 && !obj.shared && obj.preimage == nil
 }
 
 // fastWritable reports whether ent has the given kind and the fast path may modify it. A String must be packed. Any

@@ -55,7 +55,7 @@ func (e *Engine) ExpireFast(
 		return false, guard.Release(), true
 	}
 
-	// setDeadline must be the last use of ent. A packed string that gains a TTL moves to a new block, and its old one
+	// setDeadline must be the last use of ent. A packed entry that gains a TTL moves to a new block, and its old one
 	// is freed.
 	if read != nil {
 		read(ent.Bytes())

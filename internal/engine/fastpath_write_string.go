@@ -90,9 +90,9 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 	switch {
 	case old == nil:
 		access := s.accessFast(k, nil, second)
-		s.add(*k, packedSpec{k.B, len(value), deadline, formAuto, access}, value)
+		s.add(*k, packedSpec{k.B, len(value), deadline, String, formAuto, access}, value)
 	case !old.fits(len(value), deadline):
-		s.replace(*k, packedSpec{k.B, len(value), deadline, formAuto, old.access}, value)
+		s.replace(*k, packedSpec{k.B, len(value), deadline, String, formAuto, old.access}, value)
 	default:
 		// Unlike in pack, the block need not be saved, because fastSpace has ruled out a snapshot. The value must
 		// come first: beginOverwrite makes the seqlock version odd, on which moveDeadline relies.

@@ -12,7 +12,7 @@ import (
 
 // index is the hash table of a space, which maps keys to entries:
 //
-//	words  | hash | reference |   ▸ block in the slab heap: a packed string
+//	words  | hash | reference |   ▸ block in the slab heap: a packed entry
 //	                              ▸ slot in objects
 //
 // See package dict for the layout of the words and the guarantees of a scan.
@@ -66,10 +66,13 @@ func (x *index) get(k *Key) *Entry {
 }
 
 // addObject inserts obj, whose key must not be in the index. Amortized O(1).
-func (x *index) addObject(obj *object) {
+func (x *index) addObject(obj *object) { x.words.Insert(obj.hash, x.placeObject(obj)) }
+
+// placeObject gives obj a slot, and returns its reference.
+func (x *index) placeObject(obj *object) slab.Ref {
 	obj.slot = x.freeSlot()
 	x.objects[obj.slot] = obj
-	x.words.Insert(obj.hash, objectRef+slab.Ref(obj.slot))
+	return objectRef + slab.Ref(obj.slot)
 }
 
 // freeSlot returns an unused index of x.objects. It takes one from the free list x.free, or grows x.objects if that
@@ -90,7 +93,7 @@ func (x *index) freeSlot() uint32 {
 	return uint32(len(x.objects) - 1)
 }
 
-// add allocates and inserts a packed string, whose key must not be in the index. The caller writes the value.
+// add allocates and inserts a packed entry, whose key must not be in the index. The caller writes the value.
 // Amortized O(1).
 func (x *index) add(hash uint64, spec packedSpec) (slab.Ref, *Entry) {
 	r, block := x.heap.Alloc(spec.length())
@@ -164,7 +167,7 @@ func (x *index) compact(c *Config, due *expiryHeap) {
 	}
 }
 
-// compactHeap moves packed strings to new slab chunks, so that the garbage collector can free the old chunks. It
+// compactHeap moves packed entries to new slab chunks, so that the garbage collector can free the old chunks. It
 // updates their references in the expiry heap.
 func (x *index) compactHeap(due *expiryHeap) {
 	if !x.heap.Compacting() {

@@ -16,7 +16,7 @@ import (
 // putIn adds a string key to x, as a packed entry if it fits and otherwise as an object.
 func putIn(x *index, name []byte, hash uint64, value []byte) {
 	if len(name) <= maxPackedKey && len(value) <= maxPackedValue {
-		_, e := x.add(hash, packedSpec{key: name, valueLen: len(value)})
+		_, e := x.add(hash, packedSpec{kind: String, key: name, valueLen: len(value)})
 		e.setValue(value)
 		return
 	}

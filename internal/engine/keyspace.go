@@ -106,6 +106,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 		return false, err
 	}
 
+	// The new name may not allow a collection to be packed.
+	e = tx.unpack(s, src, e)
 	if s.hasCursors() {
 		tx.beforeRename(s, src, e, dst)
 	}
@@ -131,8 +133,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	return true, nil
 }
 
-// move moves the entry e from the key src in srcStripe to the key dst in dstStripe. dst must not exist. A packed
-// (short) string is copied; any other value moves in O(1).
+// move moves the entry e from the key src in srcStripe to the key dst in dstStripe. dst must not exist. e must be
+// an object, which moves in O(1), or a packed string, which is copied.
 func (tx *Tx) move(srcStripe *stripe, src Key, e *Entry, dstStripe *stripe, dst Key) {
 	if !e.packed() {
 		was := e.asObject()
@@ -141,6 +143,7 @@ func (tx *Tx) move(srcStripe *stripe, src Key, e *Entry, dstStripe *stripe, dst 
 		tx.unlink(srcStripe, src, e)
 		tx.clearPreimage(was)
 		tx.link(dstStripe, dst, obj)
+		tx.packLater(obj)
 		if needed { // a rollback returns this value to src, so changes to it must be logged
 			delete(tx.undoKeys, keyID{dst.DB, obj.key})
 		}

@@ -108,6 +108,9 @@ func (tx *Tx) CountLazyFreed(n int64) {
 // background.
 func (e *Entry) worthLazyFree() bool {
 	const atOnce = 64
+	if e.packed() {
+		return false
+	}
 	switch e.Encoding() {
 	case "hashtable", "skiplist":
 		return e.Collection().Len() > atOnce

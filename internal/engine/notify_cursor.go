@@ -49,8 +49,8 @@ func (c *LoopCursor) Value() Collection { return c.value }
 // the result is another pointer, the value has been renamed in between.
 func (c *LoopCursor) Key() *Key { return c.key.Load() }
 
-// AddCursor ties c to value, the collection at k, and reports its changes to a until [Engine.RemoveCursor]. It retains
-// k. The transaction must have looked k up, and must not be a shared read.
+// AddCursor ties c to value, the collection that [Tx.Unpack] has returned for k, and reports its changes to a until
+// [Engine.RemoveCursor]. It retains k.
 func (tx *Tx) AddCursor(c *LoopCursor, k *Key, value Collection, a Adjuster) {
 	c.value = value
 	c.adjuster = a

@@ -92,6 +92,9 @@ func (tx *Tx) EndOp() {
 	if tx.phase&editing != 0 {
 		tx.phase &^= editing
 	}
+	if tx.readsOnly {
+		tx.readsOnly = false
+	}
 }
 
 // Interrupted records that a panic has interrupted work in the transaction. If a change may be incomplete, the
@@ -149,6 +152,7 @@ func (c *WriteGuard) Guard() {
 	}
 }
 
+// fail does not call Cancel, whose cleanup could panic again on inconsistent data.
 func (c *WriteGuard) fail() {
 	c.stripe.eng.fail()
 	c.stripe.unlock()

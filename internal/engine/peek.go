@@ -103,8 +103,8 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 // Sample calls fn with a sample of the entries of db, including expired ones that still use memory. weight is the
 // number of entries that ent represents; it is 1 for all entries if the sample is complete.
 //
-// The sample has about limit short strings and limit other entries. A few large keys can use most of the memory, so
-// fn is called for all collections and long strings: with weight 1 for those that use at least 1/limit of the engine's
+// The sample has about limit packed entries and limit objects. A few large keys can use most of the memory, so
+// fn is called for all objects: with weight 1 for those that use at least 1/limit of the engine's
 // memory, and with weight 0 for smaller ones that are not in the sample. Sample skips the stripes that may have
 // uncommitted changes, and returns the fraction of stripes that it has read.
 func (e *Engine) Sample(ctx context.Context, db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
@@ -129,7 +129,7 @@ func (e *Engine) Sample(ctx context.Context, db, limit int, fn func(ent *Entry, 
 	return read / float64(len(e.stripes)), nil
 }
 
-// samplePacked calls fn with the packed strings among the first quota entries of the hash table, whose order is
+// samplePacked calls fn with the packed entries among the first quota entries of the hash table, whose order is
 // unrelated to names and sizes.
 func (x *index) samplePacked(quota int, fn func(*Entry, float64)) {
 	left := min(quota, x.len())

@@ -119,7 +119,7 @@ func (e *Engine) SetPosition(p int64) {
 	tx.setPosition(p)
 }
 
-// compactEvery is the number of replayed records between compactions.
+// compactEvery is the number of replayed records after which their small collections are packed, and the stripes compacted.
 const compactEvery = 256
 
 // replay is the state that a recovery carries from one record to the next.
@@ -191,6 +191,7 @@ func (r *Recovery) run(rec Record) error {
 	tx.ResetArena()
 	r.records++
 	if r.records%compactEvery == 0 {
+		tx.packAll()
 		tx.compact()
 	}
 	return nil

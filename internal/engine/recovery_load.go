@@ -38,7 +38,7 @@ type loader struct {
 	tx       *Tx // transaction on the locked stripe
 	stripe   *stripe
 
-	// The size of the packed strings added since the last change of stripe. All processors share the engine's counter,
+	// The size of the packed entries added since the last change of stripe. All processors share the engine's counter,
 	// so it is updated in batches.
 	mem int64
 }
@@ -102,13 +102,17 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 	if deadline < 0 || !isForm(encoding) {
 		return ErrMalformed
 	}
-	spec := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
+	spec := packedSpec{k.B, len(value), deadline, String, form(encoding), l.tx.initialAccess(k)}
 	if !l.stripe.eng.canPack(k.B, len(value)) {
 		l.stripe.link(newLongString(k, spec, value, false), k.DB)
 		return nil
 	}
+	l.add(k, spec, value)
+	return nil
+}
 
-	// The rest must match stripe.add, except that the memory is added in batches and End arms the timer.
+// add is like stripe.add, except that the memory is added in batches and End arms the timer.
+func (l *loader) add(k Key, spec packedSpec, value []byte) *Entry {
 	sp := l.stripe.spaceForInsert(k)
 	l.stripe.beginWrite()
 	r, e := sp.keys.add(k.Hash, spec)
@@ -116,12 +120,12 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 	n := e.size()
 	sp.mem += n
 	l.mem += n
-	if deadline != 0 {
+	if spec.deadline != 0 {
 		sp.volatile++
-		sp.setExpiry(e, r, deadline)
+		sp.setExpiry(e, r, spec.deadline)
 	}
 	sp.noteEntry(e)
-	return nil
+	return e
 }
 
 func isForm(encoding int64) bool { return encoding >= int64(formAuto) && encoding <= int64(formRaw) }
@@ -155,9 +159,13 @@ func (l *loader) build(key Key, ef *effect.Effect) error {
 	} else {
 		var coll Collection
 		coll, left, err = assemble(key, typ, ef.Blobs, length, encoding, l.limits)
-		if err == nil {
-			obj = typ.newObject(coll)
+		if err != nil {
+			return err
 		}
+		if left == 0 && l.addPacked(key, Kind(kind), coll, deadline) {
+			return nil
+		}
+		obj = typ.newObject(coll)
 	}
 	if err != nil {
 		return err
@@ -175,6 +183,16 @@ func (l *loader) build(key Key, ef *effect.Effect) error {
 	// snapshot in which the rest never arrives.
 	l.setRemaining(obj, left)
 	return nil
+}
+
+// addPacked stores the complete collection coll at the new key k if it can be packed, and reports whether it has.
+func (l *loader) addPacked(k Key, kind Kind, coll Collection, deadline int64) bool {
+	small, n := packedForm(coll)
+	if small == nil || !mayPack(k.B, kind) {
+		return false
+	}
+	small.Pack(l.add(k, packedSpec{k.B, n, deadline, kind, 0, l.tx.initialAccess(k)}, nil).Bytes())
+	return true
 }
 
 // unknownLen is the number of remaining elements of a value whose length is not known in advance.
@@ -212,6 +230,7 @@ func (l *loader) extend(key Key, e *Entry, parts [][]byte) (err error) {
 	case left == 0, len(parts) == 0 && !isOpen:
 		return ErrMalformed
 	case len(parts) == 0:
+		l.tx.packLater(obj)
 		return nil // end marker of a value of unknown length
 	}
 
@@ -233,6 +252,9 @@ func (l *loader) extend(key Key, e *Entry, parts [][]byte) (err error) {
 	// The new elements may be hash fields with a TTL.
 	l.stripe.schedule(obj)
 	l.setRemaining(obj, left)
+	if left == 0 {
+		l.tx.packLater(obj)
+	}
 	return nil
 }
 

@@ -61,7 +61,7 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, o MergeOptions) (MergeC
 			}
 		}
 
-		// The memory of the merged keys is released stripe by stripe, so that the packed strings do not all exist
+		// The memory of the merged keys is released stripe by stripe, so that the packed entries do not all exist
 		// twice. The view refers to the same memory.
 		s.beginWrite()
 		s.spaces = nil

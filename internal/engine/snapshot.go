@@ -23,9 +23,9 @@ import (
 // Creating it locks all stripes for a moment, and gives every space a spaceSnapshot that tracks the entries that
 // the visitor has not read yet. A writer saves such an entry before changing it:
 //
-//	packed string   a copy of its block, made by the slab heap (slab.Visit)
+//	packed entry    a copy of its block, made by the slab heap (slab.Visit)
 //	long string     the buffer itself; a page is copied before its bytes are changed
-//	small value     a copy
+//	small object    a copy
 //	hash, set, zset a visit of its dict begins; each entry is copied before it is changed
 //	list            its blocks; a writer saves a block by copying its contents before the change
 //
@@ -300,7 +300,7 @@ func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 }
 
 // readSpace reads the next batch of keys from snap, the snapshot of one database in p's stripe. It passes packed
-// (short) strings to the visitor immediately, and queues all other values for later calls of p.step.
+// entries to the visitor immediately, and queues all other values for later calls of p.step.
 func (p *snapshotPart) readSpace(snap *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
@@ -314,17 +314,34 @@ func (p *snapshotPart) readSpace(snap *spaceSnapshot, to Visitor) error {
 	// The blocks are copies, so the visitor can take its time without the lock. The next read reuses their memory.
 	p.used = read
 	for block := range read.All(entryLength) {
-		e := entryIn(block)
-		err := to.Key(Item{snap.db, e.Key(), String, e.Deadline(), int64(e.form()), int64(e.valueLen)})
-		if err == nil {
-			p.value[0] = e.Bytes()
-			err = to.Element(p.value[:]...)
-		}
-		if err != nil {
+		if err := p.visitPacked(snap.db, entryIn(block), to); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// visitPacked passes e, a copy of a packed entry of db, to the visitor.
+func (p *snapshotPart) visitPacked(db int, e *Entry, to Visitor) error {
+	if e.Kind() == String {
+		if err := to.Key(Item{db, e.Key(), String, e.Deadline(), int64(e.form()), int64(e.valueLen)}); err != nil {
+			return err
+		}
+		p.value[0] = e.Bytes()
+		return to.Element(p.value[:]...)
+	}
+
+	w := newWorkingCopy(e.Kind(), e.Bytes(), true)
+	defer w.free()
+	typ := e.Kind().collectionType()
+	img := preimage{
+		item:  Item{db, e.Key(), e.Kind(), e.Deadline(), typ.form(w.coll), int64(w.coll.Len())},
+		value: typ.visit(w.coll, true),
+	}
+
+	// A small collection is read in one step.
+	_, err := img.step(to)
+	return err
 }
 
 // close releases the keys and saved values of p that have not been read, so that writers stop preserving them.
@@ -349,29 +366,29 @@ func entryLength(block []byte) int { return entryIn(block).length() }
 
 // spaceSnapshot tracks the entries that a space had when a snapshot was taken and that have not been read yet.
 type spaceSnapshot struct {
-	space   *space
-	db      int // the space's database at the time of the snapshot
-	id      uint32
-	strings *slab.Visit
-	slot    int         // the next object slot to read
-	slots   int         // number of object slots at the time of the snapshot
-	saved   []*preimage // preimages of objects that were changed before they were read
+	space  *space
+	db     int // the space's database at the time of the snapshot
+	id     uint32
+	blocks *slab.Visit
+	slot   int         // the next object slot to read
+	slots  int         // number of object slots at the time of the snapshot
+	saved  []*preimage // preimages of objects that were changed before they were read
 }
 
 func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
 	sp.snapshot = &spaceSnapshot{
-		space:   sp,
-		db:      sp.db,
-		id:      number,
-		slots:   len(sp.keys.objects),
-		strings: sp.keys.heap.Visit(false, entryLength),
+		space:  sp,
+		db:     sp.db,
+		id:     number,
+		slots:  len(sp.keys.objects),
+		blocks: sp.keys.heap.Visit(false, entryLength),
 	}
 	return sp.snapshot
 }
 
 // end stops the snapshot of one database in stripe s, so that writers no longer save old values for it.
 func (c *spaceSnapshot) end(s *stripe) {
-	c.strings.Close()
+	c.blocks.Close()
 	c.space.snapshot = nil
 	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
@@ -379,11 +396,11 @@ func (c *spaceSnapshot) end(s *stripe) {
 // read reads the next batch of keys from c, the snapshot of one database, and reports whether more remain. The
 // stripe must be locked.
 //
-// The first result holds copies of the batch's packed (short) strings. Collections and long strings are not copied.
+// The first result holds copies of the batch's packed entries. Objects are not copied.
 // For each of those, read appends to p.preimages a reader that later yields the value as it was when the snapshot
 // was taken.
-func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
-	strings, more = c.strings.Next(p.used, batchEntries)
+func (c *spaceSnapshot) read(p *snapshotPart) (blocks slab.Blocks, more bool) {
+	blocks, more = c.blocks.Next(p.used, batchEntries)
 	if !more {
 		more = c.readObjects(p)
 	}
@@ -398,10 +415,10 @@ func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	if !more {
 		c.end(p.stripe)
 	}
-	return strings, more
+	return blocks, more
 }
 
-// readObjects adds the next batch of collections and long strings to c.saved, each as a preimage that reads the
+// readObjects adds the next batch of objects to c.saved, each as a preimage that reads the
 // value as of the snapshot. It reports whether more may remain.
 func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
 	bytes := 0
@@ -429,8 +446,8 @@ type snapshotState struct {
 	lastSnapshotID  uint32        // written under all stripes
 }
 
-// prepareWrite saves the packed string e for the open snapshot before it is overwritten in place. It returns false
-// if the snapshot shares the string's block, which must then be replaced instead.
+// prepareWrite saves the packed entry e for the open snapshot before it is overwritten in place. It returns false
+// if the snapshot shares the entry's block, which must then be replaced instead.
 func (sp *space) prepareWrite(k Key, e *Entry) bool {
 	at, _ := sp.keys.find(k.B, k.Hash)
 	return sp.keys.heap.PrepareWrite(at.Ref(), e.length())

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/base/clocks"
 )
 
-// A fork copies the packed strings of its parent engine, and shares the values of objects copy-on-write. Both
+// A fork copies the packed entries of its parent engine, and shares the values of objects copy-on-write. Both
 // engines mark their object as shared, and each copies the value before it first changes it:
 //
 //	engine  object{shared} ▸ Hash ─┐
@@ -104,6 +104,7 @@ func (sp *space) fork() *space {
 	forked := &space{
 		keys:      index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), free: slices.Clone(sp.keys.free)},
 		expiries:  sp.expiries.clone(),
+		hot:       sp.hot,
 		mem:       sp.mem,
 		volatile:  sp.volatile,
 		fieldTTLs: sp.fieldTTLs,

@@ -223,7 +223,8 @@ func TestSnapshotStepIsBounded(t *testing.T) {
 			more, err = p.step(&all)
 			require.NoError(t, err)
 			require.LessOrEqual(t, all.bytes-was.bytes, stringPage)
-			if all.kind != List { // a list block is small but holds many elements
+			// A list block is small but holds many elements, and so does a batch of packed collections.
+			if all.kind != List && before > 0 {
 				require.LessOrEqual(t, all.elements-was.elements, max(batchEntries, small))
 			}
 			copied := 0

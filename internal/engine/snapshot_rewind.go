@@ -46,12 +46,12 @@ func (r *rewinder) move(at int64) int64 {
 }
 
 func (r *rewinder) plan(db int, e *Entry) {
-	fields := e.Kind() == Hash && e.Hash().HasDeadlines()
+	fields := e.hasFieldTTLs()
 	if e.Deadline() == 0 && !fields && e.Kind() != Stream {
 		return
 	}
 
-	// The changes run later and can move packed strings, so they must not refer to the entry's bytes.
+	// The changes run later and can move packed entries, so they must not refer to the entry's bytes.
 	k := KeyOf(bytes.Clone(e.Key()))
 	k.DB = db
 	if fields {

@@ -16,7 +16,7 @@ type stripe struct {
 	commits         int64 // transactions committed here while no journal is attached
 	seq             int64 // the last transaction that changed the stripe, while a journal is attached
 	writing         bool  // the seqlock's version is odd
-	moving          bool  // packed strings may have been added, removed or moved since the version became odd
+	moving          bool  // packed entries may have been added, removed or moved since the version became odd
 	viewStale       bool  // a space was added or removed since the seqlock's view was built
 	needsCompaction bool  // an index is fragmented
 	stats           stats // its last field is in the next cache line
@@ -46,6 +46,7 @@ type space struct {
 	keys     index
 
 	db       int
+	hot      hotKey
 	expiries expiryHeap // entries with a key or field TTL
 	spare    *object    // the list that the fast path emptied last, or nil; see unlinkEmpty
 
@@ -128,11 +129,17 @@ func (s *stripe) spaceForInsert(k Key) *space {
 
 // link inserts obj into database db, which must not contain its key.
 func (s *stripe) link(obj *object, db int) {
-	obj.space = s.spaceForInsert(Key{B: obj.Key(), Hash: obj.hash, DB: db})
+	sp := s.spaceForInsert(Key{B: obj.Key(), Hash: obj.hash, DB: db})
 
 	// Optimistic readers never read an object, but its insertion shifts the words of packed strings in the table.
 	s.beginWrite()
-	obj.space.keys.addObject(obj)
+	sp.keys.addObject(obj)
+	s.registerObject(sp, obj)
+}
+
+// registerObject adds obj, which has just got its slot in sp, to the counts, the memory accounting and the expiry heap.
+func (s *stripe) registerObject(sp *space, obj *object) {
+	obj.space = sp
 	if obj.Kind().IsModule() {
 		obj.space.modules++
 	}
@@ -149,14 +156,12 @@ func (s *stripe) link(obj *object, db int) {
 	}
 
 	s.account(obj, obj.size())
-
-	// The expiry heap refers to the object by its slot, so schedule must follow addObject.
 	s.schedule(obj)
 	obj.space.noteEntry(&obj.Entry)
 	s.noteEvictable()
 }
 
-// add inserts a packed string for k, which must not exist, and returns its entry.
+// add inserts a packed entry for k, which must not exist, and returns its entry.
 func (s *stripe) add(k Key, spec packedSpec, value []byte) *Entry {
 	sp := s.spaceForInsert(k)
 	s.beginWrite()
@@ -166,7 +171,7 @@ func (s *stripe) add(k Key, spec packedSpec, value []byte) *Entry {
 	return e
 }
 
-// register adds the new packed string e, whose reference is r, to the memory accounting of sp and, if it has a TTL,
+// register adds the new packed entry e, whose reference is r, to the memory accounting of sp and, if it has a TTL,
 // to the expiry heap.
 func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	s.addMemory(sp, e.size())
@@ -180,7 +185,7 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 }
 
 // unregister removes entry from the expiry heap and the counts of sp, and returns its size, which the caller must
-// subtract from the accounted memory. If entry is a collection or long string, its value is first saved for an open
+// subtract from the accounted memory. If entry is an object, its value is first saved for an open
 // snapshot.
 func (s *stripe) unregister(sp *space, entry *Entry) (size int64) {
 	sp.removeExpiry(entry)
@@ -204,7 +209,7 @@ func (s *stripe) unregister(sp *space, entry *Entry) (size int64) {
 		return size
 	}
 
-	// A packed string needs no preimage here, because the slab heap saves its block when it is freed.
+	// A packed entry needs no preimage here, because the slab heap saves its block when it is freed.
 	if entry.flags&expiryBit != 0 {
 		sp.volatile--
 	}
@@ -221,7 +226,7 @@ func (s *stripe) relink(k Key, e *Entry) {
 	}
 }
 
-// unlink removes e, the entry of k, from its database. If e is a packed string, its memory is freed and e becomes
+// unlink removes e, the entry of k, from its database. If e is packed, its memory is freed and e becomes
 // invalid.
 func (s *stripe) unlink(k Key, e *Entry) {
 	sp := s.space(k.DB)
@@ -244,7 +249,7 @@ func (s *stripe) countRemoved(sp *space, size int64) {
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
 
-// replace replaces the entry of k with a newly allocated packed string. value may alias the old entry.
+// replace replaces the entry of k with a newly allocated packed entry. value may alias the old entry.
 func (s *stripe) replace(k Key, spec packedSpec, value []byte) *Entry {
 	sp := s.space(k.DB)
 	s.beginWrite()

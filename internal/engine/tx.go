@@ -39,6 +39,7 @@ type Tx struct {
 	recorded   bool       // histories must be ended
 	skipStats  bool       // lookups count as neither hits nor misses
 	attempting bool       // a blocked command is being retried; see MustSkip
+	readsOnly  bool       // see BeginReadOp
 	oldKind    Kind       // the type that the current mutator found; set only if there are listeners and isNew is false
 	tracker    *Tracker   // the client's tracker, or nil
 
@@ -51,8 +52,9 @@ type Tx struct {
 	added     []int64    // keys added to each database, if addedKeys is set; see commitCounts
 	histories []*history // those of the keys that the transaction has changed
 	moved     Elems      // the result of ElemsOf
+	toPack    []*object  // see packLater
 
-	_ [16]byte // pads the stripe to whole cache lines
+	_ [40]byte // pads the stripe to whole cache lines
 }
 
 // options holds the settings with which a transaction begins. With at most four fields, it stays in registers.
@@ -146,13 +148,29 @@ func (tx *Tx) LookupNoNotify(k Key) (*Entry, error) {
 	return e, err
 }
 
-// LookupAs is like Lookup, but returns ErrWrongType if the key holds a value of another kind.
+// LookupAs is like Lookup, but returns ErrWrongType if the key holds a value of another kind. A collection stays valid
+// during the command, and reflects its changes.
 func (tx *Tx) LookupAs(k Key, kind Kind) (*Entry, error) {
 	e, err := tx.Lookup(k)
-	if e != nil && e.Kind() != kind {
+	switch {
+	case e == nil:
+		return nil, err
+	case e.Kind() != kind:
 		return nil, WrongType(e, kind)
+	case !e.isPackedCollection():
+		return e, nil
+	case tx.reader || tx.readsOnly:
+		return tx.workingCopyOf(e, k.Hash), nil
 	}
-	return e, err
+	return tx.unpack(tx.eng.stripe(k.Hash), k, e), nil
+}
+
+// BeginReadOp declares that the next command changes no collection, so that its lookups leave small ones packed. The
+// declaration holds until EndOp.
+func (tx *Tx) BeginReadOp() {
+	if !tx.reader {
+		tx.readsOnly = true
+	}
 }
 
 // LookupNoEffects is like Lookup, but affects neither statistics nor access times. It still deletes an expired key.
@@ -295,8 +313,11 @@ func (tx *Tx) edit(key Key, kind Kind) (*stripe, *Entry, error) {
 		if tx.listeners != nil {
 			tx.oldKind = entry.Kind()
 		}
-		if kind != None && entry.shared() { // with None the value is replaced, not changed in place
-			s.unshare(entry.asObject())
+		if kind != None { // with None the value is replaced, not changed in place
+			entry = tx.unpack(s, key, entry)
+			if entry.shared() {
+				s.unshare(entry.asObject())
+			}
 		}
 		if !entry.packed() {
 			s.savePreimage(entry.asObject())

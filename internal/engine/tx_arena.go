@@ -22,6 +22,9 @@ type arena struct {
 	bytes   []byte
 	parts   [][]byte
 	entries []zset.Entry
+
+	copies    *workingCopy // a linked list
+	numCopies int
 }
 
 // Copy returns a copy of b in the transaction's arena. The copy is valid until the transaction ends or ResetArena
@@ -83,14 +86,15 @@ func recycle[E any](block []E, large *sync.Pool) []E {
 }
 
 // ResetArena frees the transaction's scratch memory, which invalidates the results of Copy, FormatInt, MakeSlices
-// and MakeEntries.
+// and MakeEntries, and the small collections that read-only commands have looked up.
 func (tx *Tx) ResetArena() {
-	if a := &tx.arena; len(a.bytes) != 0 || len(a.parts) != 0 || len(a.entries) != 0 {
+	if a := &tx.arena; len(a.bytes) != 0 || len(a.parts) != 0 || len(a.entries) != 0 || a.copies != nil {
 		tx.arena.reset()
 	}
 }
 
 func (a *arena) reset() {
+	a.freeCopies()
 	if invariants.Enabled {
 		for i := range a.bytes {
 			a.bytes[i] = 0xdd

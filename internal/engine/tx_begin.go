@@ -266,7 +266,8 @@ func (tx *Tx) clearState(o options) {
 	if tx.stamp != 0 {
 		tx.stamp = 0
 	}
-	if tx.tracker != nil || tx.retry != nil || tx.flushAll || tx.newLevel != 0 {
+	if tx.tracker != nil || tx.retry != nil || tx.flushAll || tx.newLevel != 0 || tx.readsOnly {
+		tx.readsOnly = false
 		tx.tracker = nil
 		tx.retry = nil
 		tx.flushAll = false

@@ -43,6 +43,7 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 			tx.unlink(s, k, e)
 		} else {
 			s.account(obj, obj.size())
+			tx.packLater(obj)
 		}
 	}
 

@@ -120,6 +120,9 @@ func (tx *Tx) mayUse(c scope) bool {
 
 // unlock releases all stripes. Another goroutine may reuse the Tx immediately.
 func (tx *Tx) unlock() {
+	if len(tx.toPack) != 0 {
+		tx.packAll()
+	}
 	tx.ResetArena() // so that an idle stripe retains little memory
 	if tx.listeners != nil {
 		tx.listeners = nil // so that an idle stripe does not retain listeners

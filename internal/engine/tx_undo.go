@@ -90,8 +90,8 @@ func (tx *Tx) logInverseOf(e *Entry, op undoOp, member []byte, n int64) {
 	tx.logInverse(undoRecord{op: op, entry: e, data: tx.copyForUndo(member, nil), n: n}, len(member))
 }
 
-// saveKey logs an undo record that restores key to the entry e, or deletes key if e is nil. For a collection or long
-// string, the record refers to the current value instead of copying it. The caller must therefore not modify that
+// saveKey logs an undo record that restores key to the entry e, or deletes key if e is nil. For an object,
+// the record refers to the current value instead of copying it. The caller must therefore not modify that
 // value in place, but must unlink e or give it a new value.
 func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
 	if !tx.needsUndo(key) {
@@ -115,6 +115,7 @@ func (tx *Tx) saveKey(s *stripe, key Key, e *Entry) {
 		tx.onUndo(func() {
 			restore()
 			s.restoreKey(saved, e)
+			tx.packLater(e.asObject())
 		})
 	}
 
@@ -157,7 +158,7 @@ func (b *object) saveFields() func() {
 // prepareUndo updates the undo log before the value of e, the entry of k, is changed. If the undo records for k
 // already take more memory than the value, it saves a copy of the whole value, so that later changes to k need no
 // records. Otherwise, if e is a collection, it logs the current encoding so that a rollback restores that too; the
-// caller must still log the change itself. It does nothing for a packed (short) string.
+// caller must still log the change itself. It does nothing for a packed entry.
 func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return

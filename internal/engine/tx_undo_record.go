@@ -10,7 +10,7 @@ import (
 type undoRecord struct {
 	op    undoOp
 	split int32  // the length of the first of two parts in data
-	entry *Entry // the changed object, a copy of a packed string, or nil
+	entry *Entry // the changed object, a copy of a packed entry, or nil
 	data  string // from Tx.copyForUndo, or a constant
 	n     int64
 	fn    func()
@@ -21,7 +21,7 @@ type undoOp uint8
 
 const (
 	undoCall         undoOp = iota // call fn
-	undoPutPacked                  // restore the packed string entry in database n
+	undoPutPacked                  // restore the packed entry in database n
 	undoDeleteKey                  // delete the key data in database n
 	undoEncoding                   // convert the collection to the encoding data
 	undoDeadline                   // set the object's expiration time to n
@@ -101,7 +101,7 @@ const (
 	maxUndoWords = 4 << 10
 )
 
-// allocForUndo returns n words that stay valid until the transaction ends. Their alignment suits a packed string.
+// allocForUndo returns n words that stay valid until the transaction ends. Their alignment suits a packed entry.
 func (tx *Tx) allocForUndo(n int) []uint32 {
 	if n > maxUndoWords/4 { // a block would be retained, or mostly wasted
 		return make([]uint32, n)

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"unsafe"
+
 	"github.com/residedb/reside/internal/effect"
 )
 
@@ -135,6 +137,7 @@ type collectionType interface {
 	form(coll Collection) int64
 
 	empty() *object                    // returns a new object with an empty collection, the zero value
+	recycle(obj *object)               // resets obj, a result of empty, but not its collection
 	newObject(coll Collection) *object // returns a new object that takes ownership of coll
 	embeds() bool                      // reports whether newObject embeds the collection
 	clone(coll Collection) Collection  // returns a deep copy
@@ -170,6 +173,11 @@ func (container[T, P]) embeds() bool          { return true }
 func (container[T, P]) empty() *object {
 	n := new(embeddedObject[T])
 	return n.init(P(&n.collection))
+}
+func (container[T, P]) recycle(obj *object) {
+	n := (*embeddedObject[T])(unsafe.Pointer(obj))
+	n.object = object{}
+	n.init(P(&n.collection))
 }
 func (c container[T, P]) newObject(coll Collection) *object {
 	obj := c.empty()

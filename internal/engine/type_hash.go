@@ -352,10 +352,10 @@ func (tx *Tx) countExpiredFields(n int) {
 
 // hasExpiredFields reports whether the hash e has a field that has expired.
 func (tx *Tx) hasExpiredFields(e *Entry) bool {
-	obj := e.asObject()
-	if !obj.fieldTTL {
+	if !e.hasFieldTTLs() {
 		return false
 	}
+	obj := e.asObject()
 	return e.Hash().NextDeadline() < tx.keyCutoff(obj.hash, obj.space.db)
 }
 

@@ -61,7 +61,7 @@ func (tx *Tx) BuildString(key Key, length int, write func(piece []byte, at int))
 		value = append(value, piece...)
 	}
 
-	spec := packedSpec{key.B, length, 0, formRaw, tx.accessOf(key, entry)}
+	spec := packedSpec{key.B, length, 0, String, formRaw, tx.accessOf(key, entry)}
 	if tx.eng.canPack(key.B, length) {
 		entry = s.pack(key, entry, spec, value)
 	} else {
@@ -80,7 +80,7 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, encoding form) erro
 		tx.saveKey(s, k, e)
 	}
 
-	spec := packedSpec{k.B, len(value), deadline, encoding, tx.accessOf(k, e)}
+	spec := packedSpec{k.B, len(value), deadline, String, encoding, tx.accessOf(k, e)}
 	if tx.eng.canPack(k.B, len(value)) {
 		e = s.pack(k, e, spec, value)
 	} else {
@@ -98,13 +98,13 @@ func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	return e.access
 }
 
-// pack stores value at k as a packed string with the layout spec, and returns the entry. e is the current entry or
+// pack stores value at k as a packed entry with the layout spec, and returns the entry. e is the current entry or
 // nil, and is overwritten in place if possible. value may alias e.
 func (s *stripe) pack(k Key, e *Entry, spec packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
 		return s.add(k, spec, value)
-	case !e.packed() || !e.fits(spec.valueLen, spec.deadline):
+	case !e.packed() || e.Kind() != spec.kind || !e.fits(spec.valueLen, spec.deadline):
 		return s.replace(k, spec, value)
 	}
 
@@ -215,7 +215,7 @@ func (tx *Tx) WriteString(k Key, offset int, data []byte) (int, error) {
 		tx.undoWrite(s, k, e, offset, len(data))
 	}
 
-	spec := packedSpec{k.B, offset + len(data), 0, formRaw, tx.accessOf(k, e)}
+	spec := packedSpec{k.B, offset + len(data), 0, String, formRaw, tx.accessOf(k, e)}
 	var old []byte
 	if e != nil {
 		old = e.Bytes()
@@ -250,7 +250,7 @@ func (tx *Tx) EditString(k Key) error {
 		return nil
 	}
 	old := e.Bytes()
-	s.pack(k, e, packedSpec{k.B, len(old), e.Deadline(), formRaw, e.access}, old)
+	s.pack(k, e, packedSpec{k.B, len(old), e.Deadline(), String, formRaw, e.access}, old)
 	return nil
 }
 

@@ -82,7 +82,7 @@ func (c *conn) isSmall(key []byte) (small bool) {
 	k := c.key(key)
 	_, err := runner.RunKey(c.beginKeyWait(nil), c.eng, runner.SharedRead, k, func(tx *engine.Tx) error {
 		e, err := tx.LookupNoEffects(k)
-		small = e == nil || e.Collection() == nil || !engine.IsLargeRead(e.Collection(), elements(e))
+		small = e == nil || !e.MayBeLarge() || !engine.IsLargeRead(e.Collection(), elements(e))
 		return err
 	})
 	return err == nil && small

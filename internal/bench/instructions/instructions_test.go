@@ -1,6 +1,7 @@
 package instructions
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -114,6 +115,19 @@ func calls(s *store.Store) ([]call, error) {
 			_, _, err := zset.Score(ctx, key)
 			return err
 		}},
+		{"small hash set", 2320, func(key string) error {
+			_, err := smallHash(s, key).Set(ctx, "field5", key)
+			return err
+		}},
+		{"small hash get", 1610, func(key string) error {
+			_, _, err := smallHash(s, key).Get(ctx, "field5")
+			return err
+		}},
+		{"small list set", 6550, func(key string) error { return smallList(s, key).Set(ctx, 5, key) }},
+		{"small zset incr", 2950, func(key string) error {
+			_, err := smallZSet(s, key).Incr(ctx, "field5", 1)
+			return err
+		}},
 		{"struct set", 2180, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
 		{"struct get", 2080, func(string) error {
 			_, _, err := types.NewString[account](s, "struct").Get(ctx)
@@ -161,6 +175,30 @@ func calls(s *store.Store) ([]call, error) {
 	}, nil
 }
 
+// Each key has collections of ten elements. They are packed, because none of them gets most of the writes.
+func smallHash(s *store.Store, key string) types.Hash[string, string] {
+	return types.NewHash[string, string](s, key[2:])
+}
+func smallList(s *store.Store, key string) types.List[string] {
+	return types.NewList[string](s, key[3:])
+}
+func smallZSet(s *store.Store, key string) types.ZSet[string] {
+	return types.NewZSet[string](s, key[4:])
+}
+
+func fillSmall(ctx context.Context, s *store.Store, key string) error {
+	for i := range 10 {
+		field := "field" + strconv.Itoa(i)
+		_, hashErr := smallHash(s, key).Set(ctx, field, key)
+		_, listErr := smallList(s, key).PushBack(ctx, key)
+		_, zsetErr := smallZSet(s, key).Add(ctx, field, float64(i))
+		if err := cmp.Or(hashErr, listErr, zsetErr); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // runCall fills a store, and then makes the named call n times.
 func runCall(name string, n int) error {
 	ctx := context.Background()
@@ -168,6 +206,9 @@ func runCall(name string, n int) error {
 	keys := make([]string, 1024)
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key:%012d", i)
+		if err := fillSmall(ctx, s, keys[i]); err != nil {
+			return err
+		}
 	}
 
 	all, err := calls(s)

@@ -19,6 +19,10 @@ func NeverEvictedValue(value []byte) bool { return IsLockValue(value) }
 // tables. It is called for writes, so it checks only the end of the name, and is true for some other keys too.
 func MayHaveHistory(name []byte) bool { return MayBeTable(name) }
 
+// NeverPacked reports whether a collection with the given name and data type stays an object even while it is small. A
+// history needs that. The other keys of tables and queues are few and busy, so packing them would only cost time.
+func NeverPacked(name []byte, kind uint8) bool { return MayHaveHistory(name) || Match(name, kind) }
+
 // CompactedOnWrite reports whether a write to the named hash starts its compaction if it is fragmented. That applies to
 // tables: a new index makes every record longer, so no block that it frees would be used again.
 func CompactedOnWrite(name []byte) bool { return isTable(name) }
