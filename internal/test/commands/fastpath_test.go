@@ -114,8 +114,12 @@ func compareFastPaths(t *testing.T, observe bool) {
 	}
 	require.Equal(t, plain.eng.Position(), fast.eng.Position())
 	require.Equal(t, plain.eng.Stats(), fast.eng.Stats())
-	require.Equal(t, plain.eng.Memory(), fast.eng.Memory())
 	require.Equal(t, digestOf(t, plain.eng), digestOf(t, fast.eng))
+
+	// The spare capacity of a collection depends on the path on which it has stopped being packed.
+	counted, accounted := fast.eng.Recount()
+	require.Equal(t, counted, accounted)
+	require.InEpsilon(t, plain.eng.Memory(), accounted, 0.05)
 	if invariants.Enabled {
 		return // this build always takes a Tx
 	}
