@@ -78,7 +78,7 @@ func TestMiscountIsReported(t *testing.T) {
 		dial(t, s).do("SADD s 1 2 3", ":3\r\n")
 		e, k := bridge.Engine(s.Store()), engine.KeyOf([]byte("s"))
 		tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
-		entry, err := tx.LookupNoEffects(k)
+		entry, err := tx.LookupAs(k, engine.Set)
 		require.NoError(t, err)
 		entry.Collection().Restore("hashtable")
 		tx.Commit()
