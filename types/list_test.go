@@ -245,6 +245,15 @@ func TestListAllocs(t *testing.T) {
 	ctx := context.Background()
 	text, nums := newList(t, s, "text", "first", "second"), newList(t, s, "nums", 1, 2)
 	v := "some value"
+	requireMaxAllocs(t, 0, func() {
+		_, _ = nums.PushFront(ctx, 7)
+		_, _, _ = nums.PopBack(ctx)
+	})
+
+	// While a list is packed, its growth makes the small heap of its stripe grow too.
+	for range 200 {
+		_, _ = text.PushBack(ctx, v)
+	}
 	requireMaxAllocs(t, 0, func() { _, _ = text.PushFront(ctx, v) })
 	requireMaxAllocs(t, 1, func() { _, _, _ = text.PopFront(ctx) })
 	requireMaxAllocs(t, 0, func() { _, _ = nums.PushFront(ctx, 7) })
