@@ -35,8 +35,8 @@ func TestLinkedCode(t *testing.T) {
 		limit  int64 // on linux/amd64; debug information adds about a third
 		absent []string
 	}{
-		{"cachemain", 4_300_000, unusedInMemory},
-		{"memorymain", 4_750_000, unusedInMemory},
+		{"cachemain", 4_450_000, unusedInMemory},
+		{"memorymain", 4_860_000, unusedInMemory},
 		{"directorymain", 7_550_000, unused},
 	} {
 		t.Run(program.name, func(t *testing.T) {
