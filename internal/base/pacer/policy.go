@@ -24,6 +24,9 @@ const (
 	// displaces, and one that sweeps. They are no sign of overload.
 	ownGoroutines = 2
 
+	// heavyOverload is the multiple of the threshold of overload at which the pacer leaves collections to the runtime.
+	heavyOverload = 4
+
 	// These are the limits of the time between polls. Each poll wakes a thread, and a burst of allocation goes unnoticed
 	// until the next one.
 	minPause  = time.Millisecond
@@ -177,8 +180,11 @@ func (p *policy) allowance() int64 {
 	allowance := max(p.rest, p.last.data/dataPerGarbage, minGarbage) * p.last.percent / 100
 
 	// A collection stops the running goroutines, which must then wait for their next turn. That is long in an overloaded
-	// process, so the pacer collects only about twice as often as the runtime would.
-	if p.queue > float64(p.last.processors+ownGoroutines) {
+	// process, so the pacer collects only about twice as often as the runtime would, or not at all.
+	switch overloaded := float64(p.last.processors + ownGoroutines); {
+	case p.queue > heavyOverload*overloaded:
+		return max(allowance, p.usual())
+	case p.queue > overloaded:
 		return max(allowance, p.usual()/2)
 	}
 	return allowance

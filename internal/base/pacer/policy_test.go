@@ -138,7 +138,7 @@ func TestOneCollectionAtATime(t *testing.T) {
 
 func TestYieldsWhileOverloaded(t *testing.T) {
 	s := simulateStore()
-	for _, phase := range []struct{ runnable, want int64 }{{4, 100 * mb}, {6, 500 * mb}, {0, 100 * mb}} {
+	for _, phase := range []struct{ runnable, want int64 }{{4, 100 * mb}, {6, 500 * mb}, {64, never}, {0, 100 * mb}} {
 		s.now.runnable = phase.runnable
 		require.Equal(t, phase.want, s.allowedGarbage(), "%d runnable goroutines", phase.runnable)
 		s.endCollection(1000 * mb)
