@@ -126,17 +126,25 @@ func (x *index) release(r slab.Ref) {
 	x.free = append(x.free, uint32(r-objectRef))
 }
 
-// sparse reports whether the index has enough unused memory to need compaction.
-func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseObjects() }
+// A slab heap is compacted when its free blocks exceed the used ones divided by one of these numbers. A compaction copies
+// all used blocks, so a higher number costs more time.
+const (
+	limitedRatio  = 6 // with MaxMemory, which does not count free blocks
+	resizingRatio = 4 // after a value has changed its size, which may leave its old block unused for good
+	deletingRatio = 2 // after a deletion, because more usually follow, and would make the copying useless
+)
 
-// sparseHeap reports whether the slab heap that stores the index's short strings should be compacted. Free blocks
-// do not count toward MaxMemory, so a store with that limit compacts when they exceed a sixth of the used ones. That
-// doubles the cost of deleting many keys, so a store without a limit waits until they exceed half.
-func (x *index) sparseHeap(c *Config) bool {
+// sparse reports whether the index has enough unused memory to need compaction. ratio applies unless c has a limit.
+func (x *index) sparse(c *Config, ratio int64) bool {
+	return x.sparseHeap(c, ratio) || x.sparseObjects()
+}
+
+// sparseHeap is the part of sparse that concerns the slab heap.
+func (x *index) sparseHeap(c *Config, ratio int64) bool {
 	if c.MaxMemory != 0 {
-		return x.heap.Fragmented(6)
+		ratio = limitedRatio
 	}
-	return x.heap.Fragmented(2)
+	return x.heap.Fragmented(ratio)
 }
 
 // sparseObjects reports whether most slots of x.objects are free, so that they should be compacted. It reports
@@ -162,7 +170,7 @@ func (x *index) compact(c *Config, due *expiryHeap) {
 	if x.sparseObjects() {
 		x.compactObjects(due)
 	}
-	if x.sparseHeap(c) {
+	if x.sparseHeap(c, resizingRatio) {
 		x.compactHeap(due)
 	}
 }

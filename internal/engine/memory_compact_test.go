@@ -116,12 +116,12 @@ func TestHeapStaysCompactWithoutLimit(t *testing.T) {
 						compacted += heap.Used()
 					}
 					wasCompacting = heap.Compacting()
-					if step > 0 && heap.Reserved() > heap.Used()*3/2+3*64<<10 {
+					if step > 0 && heap.Reserved() > heap.Used()*5/4+3*64<<10 {
 						t.Fatalf("at %d bytes: %d bytes are reserved for %d", size, heap.Reserved(), heap.Used())
 					}
 				}
 			}
-			require.Less(t, compacted, 3*written)
+			require.Less(t, compacted, 5*written)
 		})
 	}
 }

@@ -246,7 +246,7 @@ func (s *stripe) countRemoved(sp *space, size int64) {
 
 	// An empty index has dropped its memory, which the old view would keep alive. viewCurrent does not report that.
 	s.viewStale = s.viewStale || sp.keys.len() == 0
-	s.needsCompaction = s.needsCompaction || s.sparse(sp)
+	s.needsCompaction = s.needsCompaction || sp.keys.sparse(s.eng.config.Load(), deletingRatio)
 }
 
 // replace replaces the entry of k with a newly allocated packed entry. value may alias the old entry.
@@ -304,7 +304,7 @@ func (s *stripe) addMemory(sp *space, d int64) {
 
 // sparse reports whether sp, which holds this stripe's keys of one database, has enough unused memory to need
 // compaction.
-func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
+func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load(), resizingRatio) }
 
 // compact reclaims some of the memory of the stripe's fragmented indexes. Entries may move, so the caller must not
 // hold any.
