@@ -76,10 +76,14 @@ func SetPersistence(s Store, m *durable.Manager, lock io.Closer) {
 }
 
 // Close closes the store's engine, replication and persistence. It may be called more than once.
-func Close(s Store) error {
+func Close(s Store) (err error) {
 	p := s.parts()
-	p.engine.Close()
+	p.engine.CloseWith(func() { err = p.close() })
+	return err
+}
 
+// close closes the parts that use the closed engine.
+func (p *parts) close() error {
 	p.mu.Lock()
 	p.closed = true
 	r := p.replication

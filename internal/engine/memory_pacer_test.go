@@ -25,7 +25,7 @@ func TestPacerCountsDataOnce(t *testing.T) {
 	defer forked.Close()
 	require.Zero(t, forked.share.Bytes(), "expected no bytes for values that the parent counts")
 
-	e.Close()
+	e.CloseWith(func() { require.NotZero(t, e.share.Bytes(), "expected the pacer to run during the last snapshot") })
 	require.Zero(t, e.share.Bytes())
 }
 
