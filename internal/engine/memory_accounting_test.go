@@ -147,7 +147,7 @@ func TestAccountingOfCollections(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for _, typ := range collectionTypes() {
 		for _, c := range []struct{ keys, elements, size int }{
-			{3000, 1, 0}, {3000, 3, 9}, {1000, 12, 33}, {200, 100, 0}, {200, 100, 17}, // compact encodings
+			{3000, 1, 0}, {3000, 3, 9}, {1000, 12, 33}, {1000, 100, 0}, {200, 100, 17}, // compact encodings
 			{1000, 2, 70}, {60, 600, 10}, {1, 40_000, 0}, {1, 20_000, 40}, {10, 20, 17_000}, {10, 10, 33_000},
 		} {
 			t.Run(fmt.Sprintf("%s/%d keys of %d elements of %d bytes", typ.name, c.keys, c.elements, c.size), func(t *testing.T) {

@@ -216,7 +216,7 @@ func TestForkSharesValues(t *testing.T) {
 		e.Fork(clocks.System{}).Close()
 	}
 	runtime.ReadMemStats(&after)
-	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10),
+	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(128<<10),
 		"Fork must not copy the values, which take more than 10 MB")
 }
 

@@ -131,10 +131,12 @@ func TestUndoBytesMatchesHeap(t *testing.T) {
 					e.Attach(e.Tap(func(Record) {}))
 					require.NoError(t, errOf(e.Listen(t.Context(), nil, func([]Event) {})))
 				}
-				before := heapInUse()
+
+				// Unpacked collections are accounted as data.
+				before := heapInUse() - e.Memory()
 				tx := e.Begin(Plan{AllKeys: true, Undo: true})
 				err := all(tx)
-				ratio := float64(tx.UndoBytes()) / float64(heapInUse()-before)
+				ratio := float64(tx.UndoBytes()) / float64(heapInUse()-e.Memory()-before)
 				tx.Rollback()
 				require.NoError(t, err)
 				require.InDelta(t, 1.1, ratio, 0.5)
