@@ -13,7 +13,7 @@ const (
 	// A collection has a fixed cost, and sweeps every span of the data. To pay for both, the allowance with GOGC=100 is at
 	// least minGarbage, and at least the data divided by dataPerGarbage.
 	minGarbage     = 16 << 20
-	dataPerGarbage = 10
+	dataPerGarbage = 8
 
 	// Memory is returned to the system releaseDelay after a large deletion has ended, because a store that is refilled at
 	// once would only fault the pages in again. During a long deletion, it is also returned every releaseInterval.

@@ -71,12 +71,12 @@ func TestAllowedGarbage(t *testing.T) {
 		observation
 		want int64
 	}{
-		"only data":      {observation{data: 1000 * mb, live: 1000 * mb, percent: 100}, 100 * mb},
+		"only data":      {observation{data: 1000 * mb, live: 1000 * mb, percent: 100}, 125 * mb},
 		"little data":    {observation{data: 50 * mb, live: 50 * mb, percent: 100}, minGarbage},
 		"too little":     {observation{data: 23 * mb, live: 23 * mb, goal: 100 * mb, percent: 100}, never},
 		"small saving":   {observation{data: 25 * mb, live: 25 * mb, percent: 100}, never},
-		"GOGC=400":       {observation{data: 1000 * mb, live: 1000 * mb, percent: 400}, 400 * mb},
-		"GOGC=25":        {observation{data: 1000 * mb, live: 1000 * mb, percent: 25}, 25 * mb},
+		"GOGC=400":       {observation{data: 1000 * mb, live: 1000 * mb, percent: 400}, 500 * mb},
+		"GOGC=25":        {observation{data: 800 * mb, live: 800 * mb, percent: 25}, 25 * mb},
 		"GOGC=off":       {observation{data: 1000 * mb, live: 1000 * mb, goal: 3000 * mb, percent: -1}, never},
 		"low GOMEMLIMIT": {observation{data: 1000 * mb, live: 1000 * mb, goal: 1120 * mb, percent: 100}, never},
 
@@ -103,13 +103,13 @@ func TestAddedDataIsNotGarbage(t *testing.T) {
 	s := simulateStore()
 	s.now.allocated += 500 * mb
 	s.now.data += 500 * mb
-	require.Equal(t, int64(150*mb), s.allowedGarbage())
+	require.Equal(t, int64(188*mb), s.allowedGarbage())
 }
 
 func TestDeletedDataIsGarbage(t *testing.T) {
 	s := simulateStore()
 	s.now.data -= 50 * mb
-	require.Equal(t, int64(45*mb), s.allowedGarbage())
+	require.Equal(t, int64(69*mb), s.allowedGarbage())
 }
 
 func TestGarbageWithPointersDoesNotRaiseAllowance(t *testing.T) {
@@ -128,17 +128,17 @@ func TestDataAddedAfterMarkingDoesNotHideProgram(t *testing.T) {
 
 func TestOneCollectionAtATime(t *testing.T) {
 	s := simulateStore()
-	require.Equal(t, int64(100*mb), s.allowedGarbage())
+	require.Equal(t, int64(125*mb), s.allowedGarbage())
 	s.now.allocated += 500 * mb
 	require.Equal(t, wait, s.nextAction(time.Minute))
 
 	s.endCollection(1000 * mb)
-	require.Equal(t, int64(100*mb), s.allowedGarbage(), "expected the whole allowance after the collection")
+	require.Equal(t, int64(125*mb), s.allowedGarbage(), "expected the whole allowance after the collection")
 }
 
 func TestYieldsWhileOverloaded(t *testing.T) {
 	s := simulateStore()
-	for _, phase := range []struct{ runnable, want int64 }{{4, 100 * mb}, {6, 500 * mb}, {64, never}, {0, 100 * mb}} {
+	for _, phase := range []struct{ runnable, want int64 }{{4, 125 * mb}, {6, 500 * mb}, {64, never}, {0, 125 * mb}} {
 		s.now.runnable = phase.runnable
 		require.Equal(t, phase.want, s.allowedGarbage(), "%d runnable goroutines", phase.runnable)
 		s.endCollection(1000 * mb)
@@ -220,9 +220,9 @@ func TestPauseFollowsAllocation(t *testing.T) {
 	s.poll()
 	require.Equal(t, busyPause, s.pause)
 
-	s.now.allocated += 90 * mb
+	s.now.allocated += 93 * mb
 	s.poll()
-	require.InEpsilon(t, busyPause/10, s.pause, 0.01, "expected the time for the remaining 9 MiB")
+	require.InEpsilon(t, busyPause/3, s.pause, 0.01, "expected the time for the remaining 31 MiB")
 }
 
 func TestPollsOftenWhileSmallStoreGrows(t *testing.T) {
