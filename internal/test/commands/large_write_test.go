@@ -261,7 +261,7 @@ func TestLargeRecordsStayIntact(t *testing.T) {
 			require.NoError(t, w.store.Close())
 			reopened, err := store.Open(w.dir, store.Options{})
 			require.NoError(t, err)
-			defer reopened.Close()
+			defer func() { require.NoError(t, reopened.Close()) }()
 			require.Equal(t, want, storeDigest(t, reopened))
 		})
 	}
