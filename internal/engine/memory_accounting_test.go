@@ -105,7 +105,10 @@ func (s *heapMeter) check(when string) {
 	s.t.Helper()
 	heap := heapInUse() - s.empty
 	ratio := float64(s.e.Memory()) / float64(heap)
-	if ratio < 0.75 || ratio > 1.25 {
+
+	// The unused ends of the slab chunks matter only in a store far below a megabyte, as those of packed collections are.
+	const unusedEnds = 32 << 10
+	if float64(s.e.Memory()) < 0.75*float64(heap-unusedEnds) || ratio > 1.25 {
 		s.t.Errorf("%s: %d bytes are accounted, %.2f times the live heap", when, s.e.Memory(), ratio)
 	} else {
 		s.t.Logf("%s: %.2f", when, ratio)
