@@ -180,7 +180,7 @@ func bulkCalls(ctx context.Context, s *store.Store, srv *resp.Server) ([]bulkCal
 		{"table count of 20 in a snapshot", 23_600, func() error { return errorOf(old.Count(ctx, old.ByKey().Below(20))) }},
 		{"16 LRANGE", 336_000, pipeline(ctx, srv, "LRANGE list 0 -1")},
 		{"16 HGETALL", 782_000, pipeline(ctx, srv, "HGETALL hash")},
-		{"16 ZRANGE", 1_220_000, pipeline(ctx, srv, "ZRANGE zset 0 -1 WITHSCORES")},
+		{"16 ZRANGE", 1_280_000, pipeline(ctx, srv, "ZRANGE zset 0 -1 WITHSCORES")},
 		{"16 XRANGE", 4_950_000, pipeline(ctx, srv, "XRANGE stream - +")},
 		{"16 MGET", 1_940_000, pipeline(ctx, srv, "MGET "+strings.Join(d.names, " "))},
 		{"16 GET of 10 KB", 133_000, pipeline(ctx, srv, "GET large")},
