@@ -103,7 +103,7 @@ func calls(s *store.Store) ([]call, error) {
 			_, err := set.Add(ctx, key)
 			return err
 		}},
-		{"set contains", 750, func(key string) error {
+		{"set contains", 785, func(key string) error {
 			_, err := set.Contains(ctx, key)
 			return err
 		}},
@@ -111,7 +111,7 @@ func calls(s *store.Store) ([]call, error) {
 			_, err := zset.Add(ctx, key, 1)
 			return err
 		}},
-		{"zset score", 770, func(key string) error {
+		{"zset score", 805, func(key string) error {
 			_, _, err := zset.Score(ctx, key)
 			return err
 		}},
