@@ -45,6 +45,7 @@ func layers() []row {
 		{"internal/test/chromium", []string{"github.com/stretchr/testify/require"}},
 		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
+		{"internal/base/heapsize", nil},
 		{"internal/base/buildid", nil},
 		{"internal/base/registry", nil},
 		{"internal/base/textfile", []string{"golang.org/x/text/..."}},
