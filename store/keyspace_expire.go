@@ -44,8 +44,8 @@ func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 	return command.Value(ctx, k.target(), command.Persist, a.Key, a)
 }
 
-// TTL returns the remaining time to live of a key, in whole milliseconds. ok is false if the key does not exist or
-// has no TTL; use Exists to distinguish the two. O(1).
+// TTL returns the remaining time to live of a key, in whole milliseconds and at least one. ok is false if the key does
+// not exist or has no TTL; use Exists to distinguish the two. O(1).
 //
 // Redis: TTL, PTTL
 func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
@@ -54,7 +54,7 @@ func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}
-	return command.DurationOf(ms), true, nil
+	return command.RemainingTTL(ms), true, nil
 }
 
 // ExpireTime returns the expiration time of a key, in whole milliseconds. ok is false if the key does not exist or

@@ -32,6 +32,29 @@ func setField(ctx context.Context, db store.DB, field string, ttl time.Duration)
 
 var setForMinute = script.New[string](`return redis.call('set', KEYS[1], 1, 'ex', 60)`)
 
+// TestTTLOfLiveKeyIsPositive reads the TTLs of a key and a field that a transaction keeps beyond their expiration time.
+func TestTTLOfLiveKeyIsPositive(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			key := types.NewCounter(tx, "k")
+			require.NoError(t, key.SetFor(ctx, 1, time.Second))
+			require.NoError(t, setField(ctx, tx, "f", time.Second))
+			time.Sleep(time.Minute)
+
+			isShortest := func(ttl time.Duration, ok bool, err error) {
+				t.Helper()
+				require.NoError(t, err)
+				require.True(t, ok)
+				require.Equal(t, time.Millisecond, ttl)
+			}
+			isShortest(tx.TTL(ctx, "k"))
+			isShortest(key.TTL(ctx))
+			isShortest(types.NewHash[string, int](tx, "h").FieldTTL(ctx, "f"))
+			return nil
+		}, "k", "h"))
+	})
+}
+
 func TestKeyIsGoneOnceItsTTLHasElapsed(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		ctx := t.Context()

@@ -69,7 +69,8 @@ func (h handle) Persist(ctx context.Context) (bool, error) {
 	return command.Value(ctx, h.raw.tgt, command.Persist, h.raw.key(), command.KeyArgs{Key: h.raw.key()})
 }
 
-// TTL returns the remaining time to live of the key. ok is false if the key does not exist or has no TTL. O(1).
+// TTL returns the remaining time to live of the key, which is at least a millisecond. ok is false if the key does not
+// exist or has no TTL. O(1).
 //
 // Redis: PTTL
 func (h handle) TTL(ctx context.Context) (d time.Duration, ok bool, err error) {
@@ -77,5 +78,5 @@ func (h handle) TTL(ctx context.Context) (d time.Duration, ok bool, err error) {
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}
-	return command.DurationOf(ms), true, nil
+	return command.RemainingTTL(ms), true, nil
 }

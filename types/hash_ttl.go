@@ -80,8 +80,8 @@ func hpersist(ctx context.Context, h *rawHandle, fields *operands) ([]FieldResul
 	return convertAll(codes, fieldResult), err
 }
 
-// FieldTTL returns the remaining time to live of a field. ok is false if the field does not exist or has no TTL;
-// use Has to distinguish the two. O(1).
+// FieldTTL returns the remaining time to live of a field, which is at least a millisecond. ok is false if the field
+// does not exist or has no TTL; use Has to distinguish the two. O(1).
 //
 // Redis: HPTTL
 func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok bool, err error) {
@@ -89,8 +89,8 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 	return m.V, m.OK, err
 }
 
-// FieldTTLs atomically returns the remaining times to live of the fields, in whole milliseconds and in argument
-// order. A field that does not exist or has no TTL is not OK. O(n).
+// FieldTTLs atomically returns the remaining times to live of the fields, in argument order. Each is in whole
+// milliseconds, and at least one. A field that does not exist or has no TTL is not OK. O(n).
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
@@ -103,7 +103,7 @@ func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Du
 		if code < 0 {
 			return Maybe[time.Duration]{}
 		}
-		return Maybe[time.Duration]{command.DurationOf(code), true}
+		return Maybe[time.Duration]{command.RemainingTTL(code), true}
 	})
 	return ttls, err
 }

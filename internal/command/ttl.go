@@ -227,3 +227,8 @@ func DurationOf(ms int64) time.Duration {
 	}
 	return time.Duration(ms) * time.Millisecond
 }
+
+// RemainingTTL converts the milliseconds that a live key, field or record has left to the TTL that Go calls report.
+// That is at least one millisecond, because callers pass a TTL on to parameters where 0 means none, or the default. ms
+// is not positive in a key's last millisecond on Redis, and while a transaction keeps a key beyond its expiration time.
+func RemainingTTL(ms int64) time.Duration { return DurationOf(max(ms, 1)) }

@@ -56,7 +56,7 @@ func (h handle) ttl(ctx context.Context, p unsafe.Pointer) (ttl time.Duration, o
 		r := tx.Record(key)
 		ok = r.Deadline != 0 && tx.Live(&r)
 		if ok {
-			millis = max(r.Deadline-tx.Now(), 0) // a transaction keeps a record beyond its expiration time
+			millis = r.Deadline - tx.Now()
 		}
 		return nil
 	})
@@ -64,5 +64,5 @@ func (h handle) ttl(ctx context.Context, p unsafe.Pointer) (ttl time.Duration, o
 		return 0, false, c.finish("TTL", err)
 	}
 	c.end()
-	return command.DurationOf(millis), true, nil
+	return command.RemainingTTL(millis), true, nil
 }

@@ -317,8 +317,8 @@ func (t *Table[K, V]) Expire(ctx context.Context, key K, ttl time.Duration) (boo
 	return t.handle.expire(ctx, unsafe.Pointer(&key), ttl)
 }
 
-// TTL returns the remaining time to live of the record with the given key. ok is false if the record does not exist or
-// has no TTL. O(1).
+// TTL returns the remaining time to live of the record with the given key, which is at least a millisecond. ok is false
+// if the record does not exist or has no TTL. O(1).
 func (t *Table[K, V]) TTL(ctx context.Context, key K) (d time.Duration, ok bool, err error) {
 	return t.handle.ttl(ctx, unsafe.Pointer(&key))
 }
