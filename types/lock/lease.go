@@ -99,14 +99,28 @@ func (l *Lease) Release(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
+	returned := false
+	defer l.lock.abandonUnless(&returned, l.value)
+	err := l.release(ctx)
+	returned = true
+	return err
+}
+
+// beginRelease ends the lease. It reports whether the lease was released before, and whether it had been lost.
+func (l *Lease) beginRelease() (again, ended bool) {
 	l.mu.Lock()
-	again := l.released
+	defer l.mu.Unlock()
+	again = l.released
 	l.released = true
-	ended := l.endIfInvalid()
+	ended = l.endIfInvalid()
 	if !ended {
 		l.stop(context.Canceled)
 	}
-	l.mu.Unlock()
+	return again, ended
+}
+
+func (l *Lease) release(ctx context.Context) error {
+	again, ended := l.beginRelease()
 	if again {
 		return nil
 	}

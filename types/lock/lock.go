@@ -173,6 +173,17 @@ func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
 // value, so that a delayed request cannot affect a later lease.
 func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
 	value := newValue()
+	returned := false
+	defer l.abandonUnless(&returned, value)
+	lease, delay, err := l.acquireAs(ctx, value, take)
+	returned = true
+	return lease, delay, err
+}
+
+// acquireAs implements acquire with the given value for the key.
+func (l *Lock) acquireAs(
+	ctx context.Context, value string, take func(value string) (int64, error),
+) (*Lease, time.Duration, error) {
 	sent := l.eng.Clock().Now()
 	token, err := take(value)
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
@@ -273,6 +284,14 @@ func (l *Lock) abandon(value string) {
 			l.log("lock: cannot undo a failed attempt", err)
 		}
 	})()
+}
+
+// abandonUnless is deferred around user code, such as the context, the clock and the tracer. After a panic in it, the
+// lock would otherwise stay held until it expires.
+func (l *Lock) abandonUnless(returned *bool, value string) {
+	if !*returned {
+		l.abandon(value)
+	}
 }
 
 // releaseIfHeld releases a lock whose key may not have the given value, and logs a failure.

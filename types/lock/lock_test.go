@@ -186,6 +186,36 @@ func TestWaitInsideTransactionFails(t *testing.T) {
 	})
 }
 
+// A brokenClock panics once after broken has been set, when the renewal of a lease with the default TTL is scheduled.
+type brokenClock struct{ broken atomic.Bool }
+
+func (*brokenClock) Now() time.Time { return time.Now() }
+
+func (c *brokenClock) AfterFunc(d time.Duration, f func()) store.Timer {
+	if d == 10*time.Second && c.broken.Swap(false) {
+		panic("broken clock")
+	}
+	return time.AfterFunc(d, f)
+}
+
+func TestPanicFreesLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock := new(brokenClock)
+		s := store.New(store.Options{Clock: clock})
+		defer func() { require.NoError(t, s.Close()) }()
+
+		clock.broken.Store(true)
+		require.Panics(t, func() { _, _, _ = lock.New(s, "k", lock.Options{}).Try(t.Context()) })
+		synctest.Wait()
+		lease := mustTry(t, s, "k")
+
+		var noContext context.Context
+		require.Panics(t, func() { _ = lease.Release(noContext) })
+		synctest.Wait()
+		mustTry(t, s, "k")
+	})
+}
+
 func subscribers(t *testing.T, s *store.Store) int64 {
 	n, err := types.NewTopic[string](s, "reside:lock:released").Subscribers(t.Context())
 	require.NoError(t, err)
