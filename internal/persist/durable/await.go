@@ -180,6 +180,9 @@ func (j *journal) reached(position int64, mode waitMode) bool {
 // while the log is not healthy, and in every mode once the log is disabled.
 func (j *journal) await(ctx context.Context, position int64, mode waitMode) error {
 	for !j.reached(position, mode) {
+		// The context is user code. A panic in it after the flush lock has been taken would stop the log for good.
+		done := ctx.Done()
+
 		j.mu.Lock()
 		switch {
 		case j.reached(position, mode):
@@ -209,7 +212,7 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 			// callers wait below and share the next flush.
 			j.acquireLocked()
 			j.mu.Unlock()
-			if err := j.lead(ctx, mode != waitOS); err != nil {
+			if err := j.lead(ctx, done, mode != waitOS); err != nil {
 				return err
 			}
 			continue

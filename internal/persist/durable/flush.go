@@ -28,9 +28,9 @@ func (j *journal) flushIf(cond func() bool, sync bool) {
 }
 
 // lead is flush for a caller that gives up when ctx is done. A system call cannot be interrupted, so the flush then
-// continues in the background.
-func (j *journal) lead(ctx context.Context, sync bool) error {
-	if ctx.Done() == nil {
+// continues in the background. done is ctx.Done().
+func (j *journal) lead(ctx context.Context, done <-chan struct{}, sync bool) error {
+	if done == nil {
 		j.flush(sync)
 		return nil
 	}
@@ -45,7 +45,7 @@ func (j *journal) lead(ctx context.Context, sync bool) error {
 	case <-f.done:
 		j.idleFlusher.Store(f)
 		return nil
-	case <-ctx.Done():
+	case <-done:
 		return ctx.Err()
 	}
 }
