@@ -121,11 +121,21 @@ func (s *Session) checkWatch(ctx context.Context, w *engine.Watch) error {
 // end commits the transaction and waits for durability. It rolls back instead if err is not nil, ctx is done, or
 // the engine has failed.
 func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
+	// The context is user code, which may panic while the lease still has its keys.
+	decided := false
+	defer func() {
+		if !decided {
+			_, _ = s.lease.Rollback()
+		}
+	}()
 	if err == nil && s.wantsSync {
 		ctx = s.CommitContext(ctx)
 		err = e.CheckSync(ctx)
 	}
-	if err == nil && ctx.Err() == nil {
+	commits := err == nil && ctx.Err() == nil
+	decided = true
+
+	if commits {
 		point, err := s.lease.Commit()
 		if err != nil {
 			return err

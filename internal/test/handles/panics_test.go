@@ -79,3 +79,9 @@ func pushInTx(ctx context.Context, tx *store.Tx) error { return errorOf(list(tx)
 func TestPanickingContextReleasesFlushLock(t *testing.T) {
 	panicAtEveryPoint(t, storages[0], func(*store.Store) {}, push)
 }
+
+func TestPanickingContextReleasesReservedKeys(t *testing.T) {
+	panicAtEveryPoint(t, storage{}, func(*store.Store) {}, func(ctx context.Context, s *store.Store) error {
+		return s.Update(ctx, pushInTx, "list")
+	})
+}
