@@ -56,7 +56,7 @@ func (l *Lease) AwaitMemory(ctx context.Context) error {
 	memory := l.tx.memory
 	l.mu.Unlock()
 
-	ctx, cancel := l.waitContext(ctx)
+	ctx, cancel := mergeContexts(ctx, l.ctx.Context)
 	defer cancel()
 	err := l.eng.awaitMemory(ctx, l, memory)
 	if err != nil && ctx.Err() != nil {

@@ -28,7 +28,7 @@ func (v *Version) readCurrent(
 	s.lock()
 	mustWait := h.isOpaque() || (exact && h.reverting)
 	if mustWait && v.check() == nil {
-		if s.eng.InTx(ctx) { // the caller may be that transaction
+		if s.eng.InTx(guardContext(ctx)) { // the caller may be that transaction
 			s.unlock()
 			return last, ErrInTx
 		}

@@ -249,7 +249,7 @@ func (e *Engine) await(ctx context.Context, locks []*stripe, scopes []scope, lon
 
 	a.ticket = e.newTicket()
 	r := &request{claimant: a, scopes: slices.Clone(scopes), locks: slices.Clone(locks)}
-	err := r.wait(ctx)
+	err := r.wait(guardContext(ctx))
 	r.leave()
 	if err != nil {
 		unlockStripes(locks)

@@ -85,3 +85,23 @@ func TestPanickingContextReleasesReservedKeys(t *testing.T) {
 		return s.Update(ctx, pushInTx, "list")
 	})
 }
+
+func TestPanickingContextEndsWaitForReservedKeys(t *testing.T) {
+	reserve := func(s *store.Store) {
+		hold := func(context.Context, *store.Tx) error {
+			time.Sleep(time.Millisecond)
+			return nil
+		}
+		go func() { _ = s.Update(context.Background(), hold, "list") }()
+	}
+	for name, run := range map[string]func(context.Context, *store.Store) error{
+		"command":      push,
+		"listed key":   func(ctx context.Context, s *store.Store) error { return s.Update(ctx, pushInTx, "list") },
+		"unlisted key": func(ctx context.Context, s *store.Store) error { return s.Update(ctx, pushInTx) },
+		"command in a transaction": func(ctx context.Context, s *store.Store) error {
+			return s.Update(context.Background(), func(_ context.Context, tx *store.Tx) error { return pushInTx(ctx, tx) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) { panicAtEveryPoint(t, storage{}, reserve, run) })
+	}
+}
