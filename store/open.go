@@ -66,7 +66,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s.manager().Dir = dir
 	s.manager().NoMappedTail = o.Durability.NoMappedTail
-	if err := s.takeOverRedisFiles(ctx, dir, &o); err != nil {
+	err = closeOnPanic(func() { _ = s.Close() }, func() error { return s.takeOverRedisFiles(ctx, dir, &o) })
+	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, errors.Join(err, s.Close()))
 	}
 	return s, nil
@@ -123,11 +124,37 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	backends.InDir = inDir
 	backends.Backup = d.backupOptions()
 	backends.KeepSnapshots = d.KeepSnapshots
-	s, err := open(ctx, newEngine(opts), opts, backends, lock)
+
+	e := newEngine(opts)
+	closeFiles := func() error { return errors.Join(d.Log.Close(), lock.Close()) }
+	closeAll := func() {
+		e.Close()
+		e.Log().Close()
+		_ = closeFiles()
+	}
+	var s *Store
+	err = closeOnPanic(closeAll, func() (err error) {
+		s, err = open(ctx, e, opts, backends, lock)
+		return err
+	})
 	if err != nil {
-		return nil, errors.Join(err, d.Log.Close(), lock.Close())
+		return nil, errors.Join(err, closeFiles())
 	}
 	return s, nil
+}
+
+// closeOnPanic calls step, and closeAll too if step panics. Opening a store runs user code, such as the context and
+// Durability.Progress, and a caller that recovers has no store through which to unlock the directory.
+func closeOnPanic(closeAll func(), step func() error) error {
+	returned := false
+	defer func() {
+		if !returned {
+			closeAll()
+		}
+	}()
+	err := step()
+	returned = true
+	return err
 }
 
 // open loads the data of the backends into e and returns the store. The store closes lock, which
@@ -140,7 +167,8 @@ func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Opt
 		}
 	}
 	if err == nil && !o.Follower {
-		if err = changefeed.EnsureLocalHistory(ctx, e, k); vfs.IsFull(err) {
+		err = closeOnPanic(func() { _ = k.Close() }, func() error { return changefeed.EnsureLocalHistory(ctx, e, k) })
+		if vfs.IsFull(err) {
 			err = nil // the next snapshot persists the new history, and no write is logged before it
 		} else if err != nil {
 			err = errors.Join(err, k.Close())

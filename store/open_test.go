@@ -110,6 +110,21 @@ func TestOpenRejectsLockedDirectory(t *testing.T) {
 	require.NoError(t, open(t, dir, store.Durability{}).Close())
 }
 
+func TestPanicInOpenUnlocksDirectory(t *testing.T) {
+	dir := t.TempDir()
+	var noContext context.Context
+	require.Panics(t, func() { _, _ = store.OpenContext(noContext, dir, store.Options{}) })
+	s := open(t, dir, store.Durability{})
+	put(t, s, "k")
+	require.NoError(t, s.Close())
+
+	broken := store.Durability{Progress: func(store.Progress) { panic("broken callback") }}
+	require.Panics(t, func() { _, _ = store.Open(dir, store.Options{Durability: broken}) })
+	s = open(t, dir, store.Durability{})
+	require.EqualValues(t, 1, must(s.Len(t.Context())))
+	require.NoError(t, s.Close())
+}
+
 func TestOpenWaitsForLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -171,6 +171,15 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		return nil, err
 	}
 	recovery := eng.Recover()
+
+	// User code may panic, such as the context or Progress. The caller must then be able to close the engine and to
+	// unlock the directory, so the recovery must not hold the stripes, and no task may write files.
+	onPanic := func() { _ = recovery.End(nil) }
+	defer func() {
+		if onPanic != nil {
+			onPanic()
+		}
+	}()
 	err = manager.recover(ctx, recovery, opts.Progress)
 
 	// A conflict with the backup is detected before the log begins, so that it leaves the directory as it was.
@@ -189,6 +198,7 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 
 	// End is needed after an error too. The journal is attached inside it, because keys begin to expire as soon as it
 	// returns, and an expiration that the log missed would leave a gap.
+	onPanic = nil
 	endErr := recovery.End(func(tx *engine.Tx) {
 		if manager.LogOn() {
 			manager.attach(tx)
@@ -208,6 +218,7 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		return nil, err
 	}
 
+	onPanic = func() { _ = manager.closeFiles() }
 	manager.logRecovery(time.Since(began))
 	eng.OnFlushAll(manager.onFlushAll)
 
@@ -221,6 +232,8 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		_ = manager.space.await(ctx) // the check continues if ctx is done
 	}
 	manager.limitSegments(ctx)
+	onPanic = nil
+
 	if manager.backup != nil {
 		manager.backup.writer.Start()
 	}
