@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -123,6 +124,17 @@ func TestPanicInOpenUnlocksDirectory(t *testing.T) {
 	s = open(t, dir, store.Durability{})
 	require.EqualValues(t, 1, must(s.Len(t.Context())))
 	require.NoError(t, s.Close())
+}
+
+func TestPanicInSnapshotReaderEndsLoaders(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		put(t, s, "k")
+		var backup bytes.Buffer
+		must(s.Backup(t.Context(), &backup))
+		backup.Truncate(backup.Len() - 1)
+		var broken *bytes.Reader
+		require.Panics(t, func() { _ = s.Restore(t.Context(), io.MultiReader(&backup, broken)) })
+	})
 }
 
 func TestOpenWaitsForLock(t *testing.T) {

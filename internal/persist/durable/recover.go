@@ -104,14 +104,19 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 		})
 	}
 
+	// The loaders must end even after an error, because the caller goes on to end the recovery that they use. They
+	// must also end if user code panics, such as the reader.
+	endLoaders := sync.OnceFunc(func() {
+		for _, lane := range lanes {
+			close(lane)
+		}
+		loaders.Wait()
+	})
+	defer endLoaders()
+
 	report := func(keys int64) { progress(Progress{"snapshot", keys, about.Keys}) }
 	err := dispatchChunks(ctx, nextInto(in, loaded), lanes, report)
-
-	// The loaders must end even after an error, because the caller goes on to end the recovery that they use.
-	for _, lane := range lanes {
-		close(lane)
-	}
-	loaders.Wait()
+	endLoaders()
 
 	// A loader may fail after the last chunk was dispatched, so its error is read only now.
 	if cause := context.Cause(ctx); cause != nil {
