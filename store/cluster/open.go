@@ -43,12 +43,18 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 
 	// Each step registers its cleanups as it goes, so release undoes exactly what has been started. connect precedes
 	// start, because the loop uses the server and the transport, and a cloned directory must be found before it votes.
+	opened := false
+	defer func() {
+		if !opened { // a step has failed, or user code has panicked
+			n.release()
+		}
+	}()
 	for _, step := range []func(context.Context) error{n.prepare, n.load, n.connect, n.start, n.join} {
 		if err := step(ctx); err != nil {
-			n.release()
 			return nil, err
 		}
 	}
+	opened = true
 	return n, nil
 }
 

@@ -104,6 +104,16 @@ func TestOpenAndCloseLeaveNoGoroutine(t *testing.T) {
 	}
 }
 
+func TestPanicInOpenReleasesDirectory(t *testing.T) {
+	o := singleNode()
+	o.Dir = t.TempDir()
+	var noContext context.Context
+	require.Panics(t, func() { _, _ = cluster.Open(noContext, o) })
+	node, err := cluster.Open(t.Context(), o)
+	require.NoError(t, err)
+	require.NoError(t, node.Close())
+}
+
 func TestMisconfiguredNodeIsRejected(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
