@@ -23,15 +23,21 @@ func (n *Node) Leave(ctx context.Context) error {
 	topo, err := n.await(ctx, func(t *node.Topology) bool { return t.Now() > limit || !blocked(t) })
 	if err == nil && !blocked(topo) {
 		n.announce(func() { n.leavers++ })
+		stays := true
+		defer func() {
+			if stays { // also if ctx panics
+				n.announce(func() { n.leavers-- })
+			}
+		}()
 		topo, err = n.await(ctx, func(t *node.Topology) bool {
 			// The loop applies the state later. Until then, even a node without copies is offered new ones.
 			left := t.State() == protocol.Leaving && t.Copies() == 0
 			return left || blocked(t)
 		})
 		if err == nil && !blocked(topo) {
+			stays = false
 			return nil
 		}
-		n.announce(func() { n.leavers-- })
 	}
 
 	switch {

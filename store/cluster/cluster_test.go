@@ -187,6 +187,32 @@ func TestLeave(t *testing.T) {
 	c.Await(func(s cluster.Status) bool { return len(s.Nodes) == 3 && len(s.Problems) == 0 })
 }
 
+// A hookedContext calls a function in Done.
+type hookedContext struct {
+	context.Context
+	onDone func()
+}
+
+func (c hookedContext) Done() <-chan struct{} {
+	c.onDone()
+	return c.Context.Done()
+}
+
+func TestNodeStaysAfterPanicInLeave(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, nil)
+	c.Add()
+	c.AwaitReady()
+	c.Await(func(s cluster.Status) bool { return len(s.Nodes) == 4 && len(s.Problems) == 0 })
+	leaver := c.Nodes[c.Leader(0)]
+	ctx := hookedContext{t.Context(), func() {
+		require.Eventually(t, func() bool { return !leaver.Ready() }, testenv.HangTimeout, time.Millisecond)
+		panic("broken context")
+	}}
+	require.Panics(t, func() { _ = leaver.Leave(ctx) })
+	c.AwaitReady()
+}
+
 func TestLostMajorityAndRecover(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, nil)
