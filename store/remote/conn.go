@@ -324,6 +324,12 @@ func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
 	if err := ctx.Err(); err != nil {
 		return 0, &failure{outcome: notSent, err: err}
 	}
+
+	// rueidis calls these methods after it has counted the caller, and a panic there blocks the connection for all
+	// later calls. A broken context must therefore panic here.
+	ctx.Deadline()
+	ctx.Done()
+
 	c.active.Add(1)
 	if !c.usable() {
 		c.leave()
