@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/base/tracing"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // The log message for a lost lease, and its causes without the lock's key.
@@ -95,6 +96,7 @@ func (l *Lease) Token() int64 { return l.token }
 //
 // The error matches [ErrLost] if the lease was lost, so the work may not have been exclusive. Release never frees the
 // lock of another holder. A second call, or a call on the nil lease of a failed attempt, does nothing and returns nil.
+// The exception is a call after store.ErrInTx, which frees the lock if it is made outside the transaction.
 func (l *Lease) Release(ctx context.Context) error {
 	if l == nil {
 		return nil
@@ -107,30 +109,35 @@ func (l *Lease) Release(ctx context.Context) error {
 }
 
 // beginRelease ends the lease. It reports whether the lease was released before, and whether it had been lost.
-func (l *Lease) beginRelease() (again, ended bool) {
+func (l *Lease) beginRelease() (again, lost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	again = l.released
 	l.released = true
-	ended = l.endIfInvalid()
-	if !ended {
+	if !l.endIfInvalid() {
 		l.stop(context.Canceled)
 	}
-	return again, ended
+	lost = l.cause != context.Canceled // only Release sets this cause
+	return again, lost
 }
 
 func (l *Lease) release(ctx context.Context) error {
-	again, ended := l.beginRelease()
+	again, lost := l.beginRelease()
 	if again {
 		return nil
 	}
-	if ended {
+	if lost {
 		ctx, cancel := context.WithCancel(ctx)
 		cancel()                           // limits the retries
 		l.lock.releaseIfHeld(ctx, l.value) // a lost lease may still own the key
 		return l.cause
 	}
 	err := l.lock.release(ctx, l.value)
+	if errors.Is(err, engine.ErrInTx) { // the error advises to repeat the call outside the transaction
+		l.mu.Lock()
+		l.released = false
+		l.mu.Unlock()
+	}
 
 	// A full Redis 8.8 refuses SUBSCRIBE, so each handover between two workers of a queue would take a poll interval.
 	if l.lock.remote && overcommit.Enabled(l.values) {

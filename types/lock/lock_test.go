@@ -186,6 +186,18 @@ func TestWaitInsideTransactionFails(t *testing.T) {
 	})
 }
 
+func TestReleaseCanBeRepeatedOutsideTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, nil)
+		lease := mustTry(t, s, "k")
+		err := s.Update(t.Context(), func(ctx context.Context, _ *store.Tx) error { return lease.Release(ctx) })
+		require.ErrorIs(t, err, store.ErrInTx)
+		require.ErrorContains(t, err, "outside the transaction")
+		require.NoError(t, lease.Release(t.Context()))
+		mustTry(t, s, "k")
+	})
+}
+
 // A brokenClock panics once after broken has been set, when the renewal of a lease with the default TTL is scheduled.
 type brokenClock struct{ broken atomic.Bool }
 
