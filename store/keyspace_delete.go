@@ -35,6 +35,9 @@ func (s *Store) DeleteMatching(ctx context.Context, pattern string) (deleted int
 	// The copies of a cluster node may lack recent keys, so the scan must go to the leaders.
 	at := *s.target()
 	at.Engine, at.Remote = at.Client()
+	if at.Engine.InTx(ctx) {
+		return 0, engine.ErrCannotJoin
+	}
 
 	var batch []engine.Key
 	size := 0 // of the names in batch

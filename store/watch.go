@@ -32,10 +32,10 @@ type Watch struct {
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
+	if s.target().Engine.InTx(ctx) {
+		return nil, engine.ErrCannotJoin
+	}
 	if s.target().Remote != nil {
-		if s.target().Engine.InTx(ctx) {
-			return nil, ErrInTx
-		}
 		remote, err := s.target().Remote.Watch(ctx, s.target().DB, s.keys(keys))
 		if err != nil {
 			return nil, err
@@ -72,6 +72,9 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 }
 
 func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string, p runner.Options) error {
+	if w.store.target().Engine.InTx(ctx) {
+		return engine.ErrCannotJoin
+	}
 	if err := runner.Admit(ctx, w.store.target().Engine, 0); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -179,12 +180,9 @@ func subscribe(ctx context.Context, h *rawHandle, k pubsub.Kind) *subscriber {
 		queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes),
 		end:   func() {},
 	}
-	subscriber.err = ctx.Err()
-	if subscriber.err == nil {
-		subscriber.err = subscriber.eng.CheckBegin(ctx)
-	}
-	if h.tgt.Tx != nil {
-		subscriber.err = store.ErrInTx
+	subscriber.err = cmp.Or(ctx.Err(), eng.CheckBegin(ctx))
+	if h.tgt.Tx != nil || errors.Is(subscriber.err, store.ErrInTx) {
+		subscriber.err = engine.ErrCannotJoin
 	}
 	var unsubscribe func()
 	switch {

@@ -55,6 +55,17 @@ func (e *Engine) InTx(ctx context.Context) bool {
 	return l != nil && !l.ended.Load()
 }
 
+// ErrCannotJoin is ErrInTx, which it matches, for a call that has no form that runs in a transaction.
+var ErrCannotJoin error = cannotJoinError{}
+
+type cannotJoinError struct{}
+
+func (cannotJoinError) Unwrap() error { return ErrInTx }
+
+func (cannotJoinError) Error() string {
+	return "reside: call inside a transaction would deadlock: make it outside the transaction"
+}
+
 // WithoutTx returns a context with the values of ctx that is not in a transaction, for work that the transaction
 // starts but does not wait for.
 func (e *Engine) WithoutTx(ctx context.Context) context.Context {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/store"
 )
@@ -91,6 +92,11 @@ func migrate(ctx context.Context, to, from handle, convert func(*call, *oldRecor
 	if to.client == from.client && to.id() == from.id() {
 		err := errorf(store.ErrOptions, "the source is the same table; open the new one with another name")
 		return m.to.finish("migrate", err)
+	}
+	for _, h := range []handle{to, from} {
+		if !h.inTx() && h.client.InTx(ctx) {
+			return m.to.finish("migrate", engine.ErrCannotJoin)
+		}
 	}
 	for {
 		err := m.runRound(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/table/storage"
 	"github.com/residedb/reside/internal/table/tuple"
 	"github.com/residedb/reside/store"
@@ -120,6 +121,9 @@ func (t *table) open(ctx context.Context, s *store.Store, prefix string, key ref
 	t.storage = storage.NewTable(prefix, t.name)
 	t.home = bridge.Target(s)
 	t.client, _ = t.home.Client()
+	if t.client.InTx(ctx) {
+		return h, engine.ErrCannotJoin
+	}
 	t.loops = loopsOf(t.storage.Name())
 	t.storage.KeepUnsynced(t.home)
 	t.catchingUp = make(chan struct{}, 1)

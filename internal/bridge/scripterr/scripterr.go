@@ -55,7 +55,7 @@ func Reword(err error, keys string) error {
 	case errors.Is(err, engine.ErrWrongType):
 		return &rewordedError{"reside: " + keys + " holds another type; use another name, or delete the key", err}
 	case errors.Is(err, engine.ErrInTx):
-		return &rewordedError{"reside: call inside a transaction would deadlock: make it outside the transaction", err}
+		return &rewordedError{engine.ErrCannotJoin.Error(), err}
 	case !errors.As(err, &raised):
 		return err
 	case raised.Code == "OOM" && strings.HasPrefix(raised.Text, "command"):

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/residedb/reside/internal/engine"
@@ -25,7 +26,7 @@ func NewDraftSession(d Draft, readOnly bool) *Session { return &Session{draft: d
 // WithTxContext calls f with a context that is marked as being inside a transaction. Calls on e with that context
 // fail with [engine.ErrInTx], as they do inside [Update].
 func WithTxContext(ctx context.Context, e *engine.Engine, f func(inner context.Context) error) error {
-	if err := Check(ctx, e); err != nil {
+	if err := cmp.Or(ctx.Err(), e.CheckBegin(ctx)); err != nil {
 		return err
 	}
 	lease, inner := e.Lease(ctx)

@@ -82,13 +82,17 @@ func (n Needs) ExemptFrom(err error) bool {
 	return errors.As(err, &full) && !n.Has(Grows) && (full.Logging || n.Has(DeletesKeys))
 }
 
-// Check returns an error if ctx is done, the engine is closed, or the caller is already in a transaction. It
-// replaces Admit for engine-wide operations that need no memory.
+// Check returns an error if ctx is done or the engine is closed, and engine.ErrCannotJoin if the caller is in a
+// transaction. It replaces Admit for engine-wide operations that need no memory.
 func Check(ctx context.Context, e *engine.Engine) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return e.CheckBegin(ctx)
+	err := e.CheckBegin(ctx)
+	if err == engine.ErrInTx {
+		return engine.ErrCannotJoin
+	}
+	return err
 }
 
 // CheckRead is like Check for an operation that reads all data. It also fails if the engine awaits its first sync.

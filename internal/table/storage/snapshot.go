@@ -56,6 +56,9 @@ func closeVersions(versions []engine.Version) {
 func pin(
 	ctx context.Context, e *engine.Engine, keys []engine.Key, o engine.PinOptions,
 ) (_ []engine.Version, now int64, _ error) {
+	if e.InTx(ctx) {
+		return nil, 0, engine.ErrCannotJoin
+	}
 	if err := runner.Admit(ctx, e, runner.ReadOnly); err != nil {
 		return nil, 0, err
 	}
