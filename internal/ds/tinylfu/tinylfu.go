@@ -14,15 +14,14 @@
 //	access | tick  24 | count 8 |
 //
 // Instead of TinyLFU's count-min sketch, the history of evicted keys is a ghost set: a set-associative table of
-// 32-bit ghost entries in buckets of one cache line. It has twice as many entries as there are keys, which is 8
-// bytes per key, and is allocated on the first eviction. A hit therefore causes no more CPU cache misses than under
-// any other policy, and an insertion or an eviction causes one more.
+// 32-bit ghost entries in buckets of four. It has twice as many entries as there are keys, which is 8 bytes per key,
+// and is allocated on the first eviction. A hit therefore causes no more CPU cache misses than under any other policy,
+// and an insertion or an eviction causes one more.
 //
 //	ghost  | fingerprint 12 | tick 12 | count 8 |
 package tinylfu
 
 import (
-	"math"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/base/prefetch"
@@ -45,8 +44,9 @@ type Frequency struct {
 	_      [64 - 8 - unsafe.Sizeof([]bucket{})]byte // avoids false sharing between shards
 }
 
-// bucket is one cache line of ghost entries.
-type bucket [16]uint32
+// A bucket holds the ghost entries that compete with each other. Larger buckets give no better hit ratio, and take
+// longer to search.
+type bucket [4]uint32
 
 // tick returns the current logical time, truncated to the 24 bits that a key's access field (its eviction metadata)
 // has for it.
@@ -101,6 +101,13 @@ func (u *Frequency) foreign(access uint32) bool {
 // Count returns the access count in a key's access field. Counts are halved periodically, so Count first applies
 // the halvings since the field was written.
 func (u *Frequency) Count(access uint32) uint32 {
+	if (u.tick()^access>>8)>>halvingTick == 0 { // no halving since the access
+		return access & 255
+	}
+	return u.agedCount(access)
+}
+
+func (u *Frequency) agedCount(access uint32) uint32 {
 	if u.foreign(access) {
 		return 1
 	}
@@ -175,23 +182,18 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	u.resizeGhosts(keys)
 	b, mark := u.bucket(hash)
 	now := u.ghostTick()
-	least := uint32(math.MaxUint32) // a priority, followed by four bits for its index
-	for i, g := range b {
-		if g == 0 {
-			least = uint32(i)
-			break
-		}
-		least = min(least, ghostPriority(g, now)<<4|uint32(i))
-	}
-	if least>>16 <= count {
-		b[least&15] = mark | now<<8 | count
+	least := min( // a priority, followed by two bits for its index
+		ghostPriority(b[0], now)<<2, ghostPriority(b[1], now)<<2|1,
+		ghostPriority(b[2], now)<<2|2, ghostPriority(b[3], now)<<2|3)
+	if least>>14 <= count {
+		b[least&3] = mark | now<<8 | count
 	}
 }
 
 // ghostPriority ranks g, the record of an evicted key, by access count and then by recency, at the ghostTick now. The
 // record with the lowest priority is replaced first.
 func ghostPriority(g, now uint32) uint32 {
-	return ghostCount(g, now)<<12 | ghostMask - (now-g>>8)&ghostMask
+	return ghostCount(g, now)<<12 | (g>>8-now-1)&ghostMask
 }
 
 // resizeGhosts reallocates the ghost set (the records of evicted keys) if its size is far from what the given

@@ -54,12 +54,12 @@ func TestGhostsDecay(t *testing.T) {
 
 func TestFrequentGhostsNotReplaced(t *testing.T) {
 	u := new(Frequency)
-	for i := range uint64(16) {
+	for i := range uint64(len(bucket{})) {
 		u.AddGhost(i+1, u.Stamp(9), 1)
 	}
 	u.AddGhost(100, u.Stamp(1), 1)
 	require.Zero(t, u.TakeGhost(100))
-	for i := range uint64(16) {
+	for i := range uint64(len(bucket{})) {
 		require.EqualValues(t, 9, u.TakeGhost(i+1))
 	}
 }
@@ -68,7 +68,7 @@ func TestGhostTableScalesWithKeys(t *testing.T) {
 	u := new(Frequency)
 	for _, keys := range []int{10, 10_000, 10} {
 		u.AddGhost(1, u.Stamp(1), keys)
-		want := 2*keys/16 + 1
+		want := 2*keys/len(bucket{}) + 1
 		require.LessOrEqual(t, len(u.ghosts), 4*want)
 		require.GreaterOrEqual(t, len(u.ghosts), want/2)
 	}
