@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
@@ -102,9 +103,9 @@ var (
 	// ErrNoGroup is returned when a consumer group, or its stream, does not exist.
 	ErrNoGroup error = command.ErrNoGroup
 	// ErrExpiry is returned when a TTL is not positive, or the expiration time is too large to store.
-	ErrExpiry error = command.ErrExpiry
+	ErrExpiry = errs.ErrExpiry
 	// ErrOptions is returned for options that are invalid, that conflict, or whose number does not match the keys.
-	ErrOptions = errors.New("reside: invalid or conflicting options")
+	ErrOptions = errs.ErrOptions
 	// ErrCount is returned for a negative count, for a count of 0 in a pop that waits or uses several keys, and for one
 	// above 16,777,216 in SampleRepeating.
 	ErrCount = errors.New("reside: count must not be negative, and must be positive when popping from several keys or waiting")

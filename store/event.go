@@ -1,10 +1,9 @@
 package store
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -132,25 +131,13 @@ type Event struct {
 }
 
 // ErrGap matches the error that reports lost events, or lost messages of a types.Topic. That error is a *GapError.
-var ErrGap = errors.New("reside: events or messages were dropped")
+var ErrGap = errs.ErrGap
 
 // A GapError takes the place of events or messages that were dropped, because the subscriber was too slow, its
 // connection to a server was interrupted, or all data was replaced. State derived from earlier events must be read
-// again.
-type GapError struct {
-	Lost int64 // the number dropped for a slow subscriber; otherwise 0, because the number is unknown
-}
-
-// Error returns a message that says why events or messages were lost, and how many if that is known.
-func (e *GapError) Error() string {
-	if e.Lost == 0 {
-		return "reside: events or messages may have been lost: the connection was interrupted or all data was replaced"
-	}
-	return fmt.Sprintf("reside: subscriber too slow: events or messages dropped: %d", e.Lost)
-}
-
-// Is reports whether target is ErrGap.
-func (e *GapError) Is(target error) bool { return target == ErrGap }
+// again. Its only field, Lost int64, is the number dropped for a slow subscriber, and otherwise 0, because the number
+// is unknown.
+type GapError = errs.GapError
 
 // newEvent converts an engine event. It copies the key names, because the engine's strings would retain the whole
 // entry in memory.

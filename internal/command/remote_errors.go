@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -81,9 +82,9 @@ func ParseError(text string) error {
 		e.Message = noGroupMessage
 	case e.Code == "MISCONF":
 		e.Kind = engine.ErrDisk
-	case strings.HasPrefix(e.Text, ErrExpiry.Text):
-		e.Kind = ErrExpiry
-		e.Message = ErrExpiry.Message
+	case strings.HasPrefix(e.Text, invalidExpiry):
+		e.Kind = errs.ErrExpiry
+		e.Message = errs.InvalidTTL
 	case strings.HasPrefix(e.Text, "unknown command"), strings.Contains(e.Text, "in cluster mode"),
 		strings.HasPrefix(e.Text, "unknown subcommand '"),
 		strings.HasPrefix(e.Text, "command ") && strings.HasSuffix(e.Text, " is not allowed"): // Redis Enterprise

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -187,20 +188,19 @@ func (t TTL) fieldDeadline(tx *engine.Tx, name string) (int64, error) {
 	return max(at, 1), err
 }
 
-// ErrExpiry is the general error for an invalid TTL or expiration time.
-var ErrExpiry = arg.Error{Code: "ERR", Text: "invalid expire time",
-	Message: "invalid TTL: it must be positive, and the expiration time must fit in int64 milliseconds"}
+// invalidExpiry begins the reply to an invalid TTL or expiration time.
+const invalidExpiry = "invalid expire time"
 
 func badExpiry(name string) error {
 	return arg.Error{
 		Code:    "ERR",
 		Text:    "invalid expire time in '" + name + "' command",
-		Kind:    ErrExpiry,
-		Message: ErrExpiry.Message,
+		Kind:    errs.ErrExpiry,
+		Message: errs.InvalidTTL,
 	}
 }
 
-var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: ErrExpiry, Message: ErrExpiry.Message}
+var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: errs.ErrExpiry, Message: errs.InvalidTTL}
 
 // MillisOf returns d in milliseconds, rounded up so that a TTL is never shorter than requested.
 func MillisOf(d time.Duration) int64 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -52,7 +53,7 @@ func TestDeadlines(t *testing.T) {
 				require.Equal(t, want, at, "%v %d", c.ttl, i)
 			}
 			if err != nil {
-				require.ErrorIs(t, err, ErrExpiry)
+				require.ErrorIs(t, err, errs.ErrExpiry)
 			}
 		}
 	}

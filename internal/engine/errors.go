@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/effect"
 )
 
@@ -21,11 +22,11 @@ var (
 	// ErrSnapshotInProgress is returned when another snapshot is open.
 	ErrSnapshotInProgress = errors.New("reside: another snapshot is in progress")
 	// ErrInTx is returned when a call would wait for a transaction that the caller itself holds.
-	ErrInTx = errors.New("reside: call inside a transaction would deadlock: use handle.In(tx) or the methods of tx")
+	ErrInTx = errs.ErrInTx
 	// ErrNoMemory is returned when MaxMemory is reached and no key can be evicted.
-	ErrNoMemory = errors.New("reside: write rejected: the memory limit (MaxMemory, or a server's maxmemory) is reached and no key can be evicted; raise the limit, choose an eviction policy, split a large Update, or drain the queues and tables, which are never evicted")
+	ErrNoMemory = errs.ErrNoMemory
 	// ErrOversized is the kind of ErrNoMemory that freeing memory does not cure: one value or script exceeds a limit.
-	ErrOversized error = oversizedError{}
+	ErrOversized = errs.ErrOversized
 	// ErrTxDone is returned when a transaction is used after it has ended.
 	ErrTxDone = errors.New("reside: transaction or watch has already ended")
 	// ErrReadOnly is returned for a write in a read-only transaction.
@@ -33,7 +34,7 @@ var (
 	// ErrFrozen is returned for an attempt to change the data or the role of a frozen engine. It matches ErrReadOnly.
 	ErrFrozen error = frozenError{}
 	// ErrClosed is returned when the engine is closed.
-	ErrClosed = errors.New("reside: the store is closed")
+	ErrClosed = errs.ErrClosed
 	// ErrInconsistent is returned when the engine has closed itself because a panic interrupted a change. It
 	// matches ErrClosed.
 	ErrInconsistent = fmt.Errorf("%w: a panic interrupted a write, so the data in memory may be inconsistent; call Close and reopen the store", ErrClosed)
@@ -175,11 +176,3 @@ func (e *NotDurableError) Error() string { return ErrNotDurable.Error() + ": " +
 
 // Unwrap returns ErrNotDurable and the cause.
 func (e *NotDurableError) Unwrap() []error { return []error{ErrNotDurable, e.Cause} }
-
-// An oversizedError matches ErrNoMemory without its text, whose remedies would not help.
-type oversizedError struct{}
-
-func (oversizedError) Error() string {
-	return "reside: write rejected: it exceeds a memory limit on its own"
-}
-func (oversizedError) Unwrap() error { return ErrNoMemory }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
@@ -44,7 +44,7 @@ func appendAny(dst []byte, v any, mode msgpack.Mode) ([]byte, error) {
 	case err == nil:
 		return b, nil
 	case errors.Is(err, msgpack.ErrTooLong):
-		return dst, engine.ErrTooLong
+		return dst, effect.ErrTooLong
 	}
 	return dst, fmt.Errorf("%w: %w", ErrEncode, err)
 }
