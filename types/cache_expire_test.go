@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
@@ -32,9 +31,7 @@ func TestCacheExpireKeepsValue(t *testing.T) {
 	withCache(t, o, func(t *testing.T, c *intCache) {
 		require.NoError(t, c.Set(t.Context(), 0, 7, time.Hour))
 		events := c.Events(t.Context())
-		_, err := c.Expire(t.Context(), 0, -1)
-		require.ErrorIs(t, err, store.ErrExpiry)
-		requireExpire(t, c, 0, 0, true)
+		requireExpire(t, c, 0, 3*time.Hour, true)
 		time.Sleep(2 * time.Hour)
 		requireExpire(t, c, 0, time.Minute, true)
 		require.Empty(t, removals)
@@ -112,5 +109,64 @@ func TestCacheExpireFollowsOptions(t *testing.T) {
 			requireExpire(t, c, 0, time.Hour, true)
 		}
 		require.Equal(t, map[int]int{0: 0, 2: 2}, maps.Collect(c.All()))
+	})
+}
+
+func TestCacheExpireWithoutTimeDeletes(t *testing.T) {
+	for _, o := range []intOptions{{}, {TTL: time.Hour, Stale: time.Hour}} {
+		withCache(t, o, func(t *testing.T, c *intCache) {
+			for _, ttl := range []time.Duration{0, -time.Second} {
+				require.NoError(t, c.Set(t.Context(), 0, 1, time.Minute))
+				requireExpire(t, c, 0, ttl, true)
+				require.False(t, cacheHas(t, c, 0))
+				requireExpire(t, c, 0, ttl, false)
+			}
+		})
+	}
+}
+
+// TestCacheExpireInvalidatesShorterTTLs gives the sender a value with the TTL left, unless that is 0.
+func TestCacheExpireInvalidatesShorterTTLs(t *testing.T) {
+	for name, tc := range map[string]struct {
+		option, left, ttl time.Duration
+		invalidates       bool
+	}{
+		"shorter":                   {time.Hour, time.Hour, time.Nanosecond, true},
+		"the same, before jitter":   {time.Hour, time.Hour, time.Hour, false},
+		"longer":                    {time.Hour, time.Minute, 2 * time.Minute, false},
+		"deleted":                   {time.Hour, time.Hour, 0, true},
+		"absent, below the default": {time.Hour, 0, time.Minute, true},
+		"absent, the default":       {time.Hour, 0, time.Hour, false},
+		"absent, no default":        {0, 0, time.Hour, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStore(t)
+			o := intOptions{InvalidationTopic: "users", TTL: tc.option, Jitter: 0.5}
+			sender, peer := cacheOn(t, s, o), cacheOn(t, s, o)
+			for range 10 {
+				_, _, _ = peer.SetIfAbsent(t.Context(), 0, 1, 0)
+				if tc.left > 0 {
+					_, _, _ = sender.SetIfAbsent(t.Context(), 0, 1, tc.left)
+				}
+				requireExpire(t, sender, 0, tc.ttl, tc.left > 0)
+				synctest.Wait()
+				require.Equal(t, tc.invalidates, !cacheHas(t, peer, 0), name)
+				if tc.ttl != tc.left {
+					break
+				}
+			}
+		})
+	}
+}
+
+func TestCacheTTLIsNeverZero(t *testing.T) {
+	withCache(t, intOptions{TTL: time.Second, Stale: time.Hour}, func(t *testing.T, c *intCache) {
+		require.NoError(t, c.Set(t.Context(), 0, 1, 0))
+		time.Sleep(time.Second - time.Nanosecond)
+		require.Equal(t, time.Millisecond, cachedTTL(t, c))
+		time.Sleep(time.Nanosecond)
+		require.Equal(t, -time.Millisecond, cachedTTL(t, c))
+		time.Sleep(time.Minute)
+		require.Equal(t, -time.Minute, cachedTTL(t, c))
 	})
 }

@@ -7,32 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/cache"
+	"github.com/residedb/reside/internal/cachehost"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/store"
 )
 
-// ErrInvalidation is returned by a write to a [Cache] that took effect, but has not yet been published on
-// [CacheOptions].InvalidationTopic. The error also wraps the cause.
-//
-// It never matches the error of the call's context.
-var ErrInvalidation = errors.New("reside: the cache was changed, but other caches have not been notified")
-
-// cachePeers exchanges invalidations with the other caches of a topic. A message is the sender's ID, followed either by
-// keyTag and an encoded key, or by nothing to invalidate all keys. Any other message also invalidates all keys.
-type cachePeers[K comparable] struct {
-	local cache.Untyped
+// cachePeers implements cachehost.Peers with a topic. A message is the sender's ID, followed either by keyTag and an
+// encoded key, or by nothing to invalidate all keys. Any other message also invalidates all keys.
+type cachePeers struct {
 	eng   *engine.Engine
 	topic rawHandle
-	keys  cache.KeyCodec[K]
 	id    [16]byte
 
 	dropped sync.Once // see warnDropped
@@ -54,26 +47,14 @@ const (
 	maxSubscribeRetry   = 5 * time.Second
 )
 
-// joinPeers subscribes to the topic, and applies its messages to local until that cache is closed or collected. The
-// parameter ref is the result of cache.Weak for that cache.
-func joinPeers[K comparable](
-	s *store.Store, topic string, background bool, local cache.Untyped, ref func() cache.Untyped,
-) (*cachePeers[K], error) {
-	keys, err := cache.NewKeyCodec[K]()
-	if err != nil {
-		return nil, fmt.Errorf("%w: CacheOptions: InvalidationTopic: %w", store.ErrOptions, err)
-	}
+// joinPeers implements cachehost.Host.Join. It applies the topic's messages until the cache is closed or collected.
+func joinPeers(s *store.Store, ref func() cachehost.Cache, topic string, background bool) (cachehost.Peers, error) {
+	local := ref()
 	eng, _ := bridge.Target(s).Client()
-	p := &cachePeers[K]{local: local, eng: eng, topic: open(s, topic, describe[[]byte]()).raw, keys: keys}
+	p := &cachePeers{eng: eng, topic: open(s, topic, describe[[]byte]()).raw}
 	_, _ = rand.Read(p.id[:]) // never fails
 	l := &peerListener{ctx: local.Context(), local: ref, topic: p.topic, id: p.id}
-	l.deleteKey = func(local cache.Untyped, encoded []byte) bool {
-		key, ok := keys.Decode(encoded)
-		if ok {
-			local.(interface{ Delete(K) bool }).Delete(key)
-		}
-		return ok
-	}
+	var err error
 	if background {
 		err = l.startInBackground(eng, local)
 	} else {
@@ -88,13 +69,10 @@ func joinPeers[K comparable](
 // A peerListener receives the messages for a cachePeers. It is separate, because its goroutine must not keep the cache
 // alive.
 type peerListener struct {
-	ctx   context.Context      // done when the cache is closed or collected
-	local func() cache.Untyped // see cache.Weak
+	ctx   context.Context        // done when the cache is closed or collected
+	local func() cachehost.Cache // nil once the cache has been collected
 	topic rawHandle
 	id    [16]byte
-
-	// deleteKey deletes a key from the cache. It reports false if the key cannot be decoded.
-	deleteKey func(local cache.Untyped, encoded []byte) bool
 }
 
 // start subscribes to the topic, and then listens in the background.
@@ -111,7 +89,7 @@ func (l *peerListener) start(eng *engine.Engine) error {
 // startInBackground is like start, but waits for at most subscribeWait, and fails only if local is closed or the
 // store's options are invalid. Because of the wait, the cache of a healthy store has no reason to clear itself, which
 // would undo a Restore.
-func (l *peerListener) startInBackground(eng *engine.Engine, local cache.Untyped) error {
+func (l *peerListener) startInBackground(eng *engine.Engine, local cachehost.Cache) error {
 	waiting, stopWaiting := context.WithTimeout(l.ctx, subscribeWait)
 	defer stopWaiting()
 
@@ -201,7 +179,7 @@ func (l *peerListener) listen(messages *subscriber) {
 }
 
 // receive applies a message to local. An error, such as a gap, invalidates all keys.
-func (l *peerListener) receive(local cache.Untyped, message []byte, err error) {
+func (l *peerListener) receive(local cachehost.Cache, message []byte, err error) {
 	var gap *store.GapError
 	switch {
 	case local.Err() != nil: // Close removes the entries
@@ -214,7 +192,7 @@ func (l *peerListener) receive(local cache.Untyped, message []byte, err error) {
 	case bytes.HasPrefix(message, l.id[:]):
 		return
 	case len(message) > len(l.id) && message[len(l.id)] == keyTag:
-		if l.deleteKey(local, message[len(l.id)+1:]) {
+		if local.DeleteKey(message[len(l.id)+1:]) {
 			return
 		}
 		local.Log(slog.LevelWarn, "cleared, because an invalidation has a key of another type")
@@ -245,34 +223,32 @@ func loggable(err error) error {
 }
 
 // warnUnpublished logs that a message could not be published.
-func (p *cachePeers[K]) warnUnpublished(level slog.Level, err error) {
-	if p.local.Err() == nil {
-		p.local.Log(level, "cannot publish an invalidation; retrying", "error", loggable(err))
+func warnUnpublished(local cachehost.Cache, level slog.Level, err error) {
+	if local.Err() == nil {
+		local.Log(level, "cannot publish an invalidation; retrying", "error", loggable(err))
 	}
 }
 
 // warnDropped logs, once, that the unsent messages will never be published.
-func (p *cachePeers[K]) warnDropped() {
+func (p *cachePeers) warnDropped(local cachehost.Cache) {
 	p.dropped.Do(func() {
-		p.local.Log(slog.LevelWarn, "closed with unpublished invalidations; other caches may be outdated")
+		local.Log(slog.LevelWarn, "closed with unpublished invalidations; other caches may be outdated")
 	})
 }
 
-// invalidate removes key from the other caches.
-func (p *cachePeers[K]) invalidate(ctx context.Context, key K) error {
-	message, ok := p.keys.Append(append(append(make([]byte, 0, 64), p.id[:]...), keyTag), key)
-	if !ok {
-		return p.clear(ctx)
-	}
-	return p.publish(ctx, message)
+// Invalidate implements cachehost.Peers.
+func (p *cachePeers) Invalidate(ctx context.Context, local cachehost.Cache, encodedKey []byte) error {
+	return p.publish(ctx, local, slices.Concat(p.id[:], []byte{keyTag}, encodedKey))
 }
 
-// clear removes all keys from the other caches.
-func (p *cachePeers[K]) clear(ctx context.Context) error { return p.publish(ctx, p.id[:]) }
+// Clear implements cachehost.Peers.
+func (p *cachePeers) Clear(ctx context.Context, local cachehost.Cache) error {
+	return p.publish(ctx, local, p.id[:])
+}
 
 // publish sends a message, even if ctx is done, or else leaves it to be retried in the background. While
 // earlier messages are being retried it does not try, so that an outage of the store does not slow down every write.
-func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
+func (p *cachePeers) publish(ctx context.Context, local cachehost.Cache, message []byte) error {
 	err := errRetrying
 	if p.pending() == nil {
 		ctx, cancel := context.WithTimeout(p.eng.WithoutTx(context.WithoutCancel(ctx)), invalidationWait)
@@ -280,18 +256,18 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 		if _, err = publish(ctx, &p.topic, operand{data: message}); err == nil {
 			return nil
 		}
-		p.warnUnpublished(asynclog.Routine, err) // the caller receives it too
+		warnUnpublished(local, asynclog.Routine, err) // the caller receives it too
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unsent = append(p.unsent, message)
 	if len(p.unsent) > maxUnsent {
 		p.unsent = [][]byte{p.id[:]}
-		p.local.Log(slog.LevelWarn, "too many invalidations are unpublished; the other caches will be cleared")
+		local.Log(slog.LevelWarn, "too many invalidations are unpublished; the other caches will be cleared")
 	}
 	if p.retried == nil {
 		p.retried = make(chan struct{})
-		go p.local.Contain(peersTask, p.retry)
+		go local.Contain(peersTask, func() { p.retry(local) })
 	}
 	return fmt.Errorf("%w: %w", ErrInvalidation, ctxcall.Mask(ctx, err))
 }
@@ -299,32 +275,32 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 var errRetrying = errors.New("earlier messages are still being retried")
 
 // pending returns a channel that is closed when the unsent messages have been published, or nil if there are none.
-func (p *cachePeers[K]) pending() <-chan struct{} {
+func (p *cachePeers) pending() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.retried
 }
 
-// flush waits briefly for the unsent messages, and returns ErrInvalidation if some remain.
-func (p *cachePeers[K]) flush() error {
+// Flush waits briefly for the unsent messages, and returns ErrInvalidation if some remain.
+func (p *cachePeers) Flush(local cachehost.Cache) error {
 	retried := p.pending()
 	if retried == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(p.local.Context(), invalidationRetry+invalidationWait)
+	ctx, cancel := context.WithTimeout(local.Context(), invalidationRetry+invalidationWait)
 	defer cancel()
 	select {
 	case <-retried:
 		return nil
 	case <-ctx.Done():
-		p.warnDropped() // the store's log may be closed before retry notices
+		p.warnDropped(local) // the store's log may be closed before retry notices
 		return fmt.Errorf("%w: the cache was closed before its messages could be published", ErrInvalidation)
 	}
 }
 
 // retry publishes the unsent messages until there are none left or the cache is closed.
-func (p *cachePeers[K]) retry() {
-	ctx := p.local.Context()
+func (p *cachePeers) retry(local cachehost.Cache) {
+	ctx := local.Context()
 	for batch := p.takeUnsent(); len(batch) > 0; batch = p.takeUnsent() {
 		for len(batch) > 0 {
 			_, err := publish(ctx, &p.topic, operand{data: batch[0]})
@@ -332,16 +308,16 @@ func (p *cachePeers[K]) retry() {
 				batch = batch[1:]
 				continue
 			}
-			p.warnUnpublished(slog.LevelWarn, err)
+			warnUnpublished(local, slog.LevelWarn, err)
 			if !pauseRetry(ctx, invalidationRetry) {
-				p.warnDropped()
+				p.warnDropped(local)
 				return
 			}
 		}
 	}
 }
 
-func (p *cachePeers[K]) takeUnsent() (batch [][]byte) {
+func (p *cachePeers) takeUnsent() (batch [][]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	batch = p.unsent

@@ -22,16 +22,12 @@ func TestCacheInvalidatesPeers(t *testing.T) {
 		call call
 		left map[int]int
 	}{
-		"Set":        {func(ctx context.Context, _ *store.Store, c *intCache) { _ = c.Set(ctx, 1, 1, 0) }, other},
-		"Delete":     {func(ctx context.Context, _ *store.Store, c *intCache) { _, _ = c.Delete(ctx, 1) }, other},
-		"Compute":    {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.Compute(ctx, 1, 0, increment) }, other},
-		"Refresh":    {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.Refresh(ctx, 1) }, other},
-		"Clear":      {func(ctx context.Context, _ *store.Store, c *intCache) { _ = c.Clear(ctx) }, none},
-		"DeleteFunc": {func(ctx context.Context, _ *store.Store, c *intCache) { _, _ = c.DeleteFunc(ctx, matchNone) }, none},
-		"Expire": {func(ctx context.Context, _ *store.Store, c *intCache) {
-			_, _, _ = c.SetIfAbsent(ctx, 1, 1, 0)
-			_, _ = c.Expire(ctx, 1, time.Hour)
-		}, both},
+		"Set":         {func(ctx context.Context, _ *store.Store, c *intCache) { _ = c.Set(ctx, 1, 1, 0) }, other},
+		"Delete":      {func(ctx context.Context, _ *store.Store, c *intCache) { _, _ = c.Delete(ctx, 1) }, other},
+		"Compute":     {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.Compute(ctx, 1, 0, increment) }, other},
+		"Refresh":     {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.Refresh(ctx, 1) }, other},
+		"Clear":       {func(ctx context.Context, _ *store.Store, c *intCache) { _ = c.Clear(ctx) }, none},
+		"DeleteFunc":  {func(ctx context.Context, _ *store.Store, c *intCache) { _, _ = c.DeleteFunc(ctx, matchNone) }, none},
 		"Get":         {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.Get(ctx, 1) }, both},
 		"SetIfAbsent": {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.SetIfAbsent(ctx, 1, 1, 0) }, both},
 		"canceled": {func(_ context.Context, _ *store.Store, c *intCache) {

@@ -2,6 +2,7 @@ package types_test
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -137,4 +138,104 @@ func TestCacheLoadsAgainAfterPanicOutsideLoader(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A fragileContext panics in one call of its methods.
+type fragileContext struct {
+	context.Context
+	callsLeft *atomic.Int64
+}
+
+func (c fragileContext) count() {
+	if c.callsLeft.Add(-1) == -1 {
+		panic("context")
+	}
+}
+
+func (c fragileContext) Done() <-chan struct{} {
+	c.count()
+	return c.Context.Done()
+}
+
+func (c fragileContext) Err() error {
+	c.count()
+	return c.Context.Err()
+}
+
+func (c fragileContext) Value(key any) any {
+	c.count()
+	return c.Context.Value(key)
+}
+
+// TestCacheReleasesKeysAfterPanic makes each call of the context and of the clock panic in turn.
+func TestCacheReleasesKeysAfterPanic(t *testing.T) {
+	t.Setenv(asynclog.ContainEnv, "1")
+	for name, call := range map[string]func(context.Context, *intCache){
+		"Get":     func(ctx context.Context, c *intCache) { _, _, _ = c.Get(ctx, 2) },
+		"stale":   func(ctx context.Context, c *intCache) { _, _, _ = c.Get(ctx, 1) },
+		"GetMany": func(ctx context.Context, c *intCache) { _, _ = c.GetMany(ctx, 1, 2, 3) },
+		"Refresh": func(ctx context.Context, c *intCache) { _, _, _ = c.Refresh(ctx, 1) },
+		"Compute": func(ctx context.Context, c *intCache) { _, _, _ = c.Compute(ctx, 1, 0, increment) },
+		"Set":     func(ctx context.Context, c *intCache) { _ = c.Set(ctx, 1, 0, time.Second) },
+		"Expire":  func(ctx context.Context, c *intCache) { _, _ = c.Expire(ctx, 1, time.Second) },
+		"Delete":  func(ctx context.Context, c *intCache) { _, _ = c.Delete(ctx, 1) },
+	} {
+		for survived, panicked := int64(0), true; panicked; survived++ {
+			synctest.Test(t, func(t *testing.T) {
+				clock := &fragileClock{fragileContext{t.Context(), new(atomic.Int64)}}
+				clock.callsLeft.Store(-1)
+				s := openStore(t, store.Options{Clock: clock, Logger: slog.New(slog.DiscardHandler)})
+				load := func(context.Context, int) (int, bool, error) { return 7, true, nil }
+				c := cacheOn(t, s, intOptions{Load: load, TTL: time.Second, Stale: time.Hour, MaxRefreshes: 1})
+				require.NoError(t, c.Set(t.Context(), 1, 1, 0))
+				time.Sleep(time.Minute)
+				synctest.Wait()
+
+				clock.callsLeft.Store(survived)
+				func() {
+					defer func() { _ = recover() }()
+					call(clock.fragileContext, c)
+				}()
+				synctest.Wait()
+				panicked = clock.callsLeft.Swap(-1) < 0
+
+				time.Sleep(time.Minute)
+				_, err := c.GetMany(t.Context(), 1, 2, 3)
+				require.NoError(t, err, "%s after %d calls", name, survived)
+				synctest.Wait()
+				require.Equal(t, 7, peeked(t, c), "%s after %d calls", name, survived)
+				_, _, err = c.Compute(t.Context(), 1, 0, increment)
+				require.NoError(t, err)
+				require.EqualValues(t, 3, c.Stats().Entries)
+			})
+		}
+	}
+}
+
+// A fragileClock counts its calls together with those of a context.
+type fragileClock struct{ fragileContext }
+
+func (c *fragileClock) Now() time.Time {
+	c.count()
+	return time.Now()
+}
+
+func (c *fragileClock) AfterFunc(d time.Duration, f func()) store.Timer {
+	c.count()
+	return time.AfterFunc(d, f)
+}
+
+func TestCacheMissInUpdateNamesTheLoader(t *testing.T) {
+	s := newStore(t)
+	c := cacheOn(t, s, intOptions{Name: "prices", Load: func(ctx context.Context, _ int) (int, bool, error) {
+		_, err := s.Exists(ctx, "key")
+		return 7, true, err
+	}})
+	err := s.Update(t.Context(), func(ctx context.Context, _ *store.Tx) error {
+		_, _, err := c.Get(ctx, 1)
+		return err
+	})
+	require.ErrorIs(t, err, store.ErrInTx)
+	require.ErrorContains(t, err, `the loader of cache "prices"`)
+	require.ErrorContains(t, err, "before the transaction")
 }

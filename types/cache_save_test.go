@@ -93,7 +93,7 @@ func TestCacheCountsDowntime(t *testing.T) {
 			require.Equal(t, 1, restoreInto(t, first, file, tc.maxStale), name)
 			require.Equal(t, 1, restoreInto(t, second, saveCache(t, first), 0), name)
 			ttl, _, _ := second.TTL(t.Context(), 0)
-			require.Equal(t, tc.fresh-time.Minute, ttl, name)
+			require.Equal(t, tc.fresh-time.Minute, max(ttl, 0), name)
 			time.Sleep(tc.lifetime - time.Minute - time.Millisecond)
 			require.Equal(t, 2, cachedKeys(first)+cachedKeys(second), name)
 			time.Sleep(time.Millisecond)

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
@@ -82,10 +83,10 @@ func numsub(ctx context.Context, h *rawHandle) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
-	owner, ctx := newOwner(ctx)
+	owner, ctx := ctxcall.NewOwner(ctx)
 	r := subscribe(ctx, &t.handle.raw, pubsub.Channel)
 	return func(yield func(T, error) bool) {
-		defer owner.release()
+		defer owner.Release()
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(v, err) {
@@ -118,10 +119,10 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
-	owner, ctx := newOwner(ctx)
+	owner, ctx := ctxcall.NewOwner(ctx)
 	r := subscribe(ctx, &t.handle.raw, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
-		defer owner.release()
+		defer owner.Release()
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.handle.raw, m, err)
 			if !yield(Published[T]{m.topic, v}, err) {

@@ -18,8 +18,7 @@ import (
 	"os/signal"
 	"time"
 
-	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/cache"
 )
 
 // Weather is the value that is cached for a city.
@@ -46,9 +45,7 @@ const fresh, stale = 5 * time.Second, 30 * time.Second
 
 // run serves HTTP on addr until ctx is done.
 func run(ctx context.Context, addr string, out io.Writer) error {
-	s := store.New(store.Options{})
-	defer func() { _ = s.Close() }()
-	cache, err := types.NewCache(s, types.CacheOptions[string, Weather]{
+	weather, err := cache.New(cache.Options[string, Weather]{
 		MaxEntries: 100_000,
 		TTL:        fresh,
 		Stale:      stale,
@@ -61,7 +58,7 @@ func run(ctx context.Context, addr string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	server := http.Server{Handler: handler(cache), ReadHeaderTimeout: time.Minute}
+	server := http.Server{Handler: handler(weather), ReadHeaderTimeout: time.Minute}
 	fmt.Fprintf(out, tryIt, l.Addr(), fresh, stale)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
@@ -94,7 +91,7 @@ func measure(ctx context.Context, city string) (Weather, bool, error) {
 }
 
 // handler answers GET /weather/{city} from the cache.
-func handler(c *types.Cache[string, Weather]) http.Handler {
+func handler(c *cache.Cache[string, Weather]) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /weather/{city}", func(w http.ResponseWriter, r *http.Request) {
 		found, err := c.Lookup(r.Context(), r.PathValue("city"))
@@ -109,7 +106,7 @@ func handler(c *types.Cache[string, Weather]) http.Handler {
 	return mux
 }
 
-func origin(found types.Cached[Weather]) string {
+func origin(found cache.Cached[Weather]) string {
 	switch {
 	case found.Stale:
 		return "stale"

@@ -12,18 +12,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/cache"
 )
 
 func TestHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := store.New(store.Options{})
-		cache, err := types.NewCache(s, types.CacheOptions[string, Weather]{TTL: fresh, Stale: stale, Load: measure})
+		weather, err := cache.New(cache.Options[string, Weather]{TTL: fresh, Stale: stale, Load: measure})
 		require.NoError(t, err)
 		ask := func() *httptest.ResponseRecorder {
 			w := httptest.NewRecorder()
-			handler(cache).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/weather/Paris", nil))
+			handler(weather).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/weather/Paris", nil))
 			return w
 		}
 		for _, origin := range []string{"miss", "fresh", "stale", "fresh"} {
@@ -32,7 +30,7 @@ func TestHandler(t *testing.T) {
 			require.Contains(t, w.Body.String(), `"City":"Paris"`)
 			time.Sleep(3 * time.Second)
 		}
-		require.NoError(t, s.Close())
+		require.NoError(t, weather.Close())
 		require.Equal(t, http.StatusBadGateway, ask().Code)
 	})
 }

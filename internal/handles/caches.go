@@ -12,7 +12,7 @@ type Cache interface {
 	Summary() CacheSummary
 }
 
-// CacheSummary holds the limits and counters of a Cache. See types.CacheOptions and types.CacheStats.
+// CacheSummary holds the limits and counters of a Cache. See cache.Options and cache.Stats.
 type CacheSummary struct {
 	Name                   string // may be empty
 	KeyType, ValueType     string

@@ -35,7 +35,7 @@ func Store(name string, s *store.Store) Source {
 
 func remoteOf(s *store.Store) store.RemoteStats { return s.Stats().Remote }
 
-// Cache returns a source for c, which is a *types.Cache of any key and value types.
+// Cache returns a source for c, which is a *cache.Cache of any key and value types.
 func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 	return Source{label: "cache", name: name, isNil: isNil(c), groups: []metricGroup{
 		newGroup(cacheMetrics, func() (types.CacheStats, bool) { return c.Stats(), true }),

@@ -45,9 +45,13 @@ func MaxTimerDelay(c Clock) int64 {
 	return pollInterval
 }
 
-var startTime = time.Now()
+// fakeBefore is a year before the start of the process, in Unix seconds.
+var fakeBefore = time.Now().Unix() - 365*24*3600
 
 // InSynctest reports whether the caller runs in a testing/synctest bubble. It detects that from the bubble's fake
 // clock, which starts far in the past. In a bubble, timers should not wake periodically to check for clock jumps:
 // there are none, and a test that sleeps for years of fake time would have to run every wakeup.
-func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
+func InSynctest() bool { return IsFake(time.Now()) }
+
+// IsFake reports whether now, a result of time.Now, was read in a testing/synctest bubble.
+func IsFake(now time.Time) bool { return now.Unix() < fakeBefore }

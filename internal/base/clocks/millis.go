@@ -27,6 +27,18 @@ func (m *Millis) Now() int64 {
 	return m.clock.Now().UnixMilli()
 }
 
+// IsRealTime reports whether m reads the system clock, and was created outside a testing/synctest bubble.
+func (m *Millis) IsRealTime() bool { return m.realTime }
+
+// NowFast is like Now, but takes half as long if IsRealTime reports true. It then may ignore the fake time of a
+// testing/synctest bubble.
+func (m *Millis) NowFast() int64 {
+	if m.realTime {
+		return systemMillis()
+	}
+	return m.Now()
+}
+
 // Reached reports whether the clock has reached the given time.
 func (m *Millis) Reached(at int64) bool { return !m.IsFuture(at) && at <= m.Now() }
 

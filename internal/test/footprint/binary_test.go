@@ -35,6 +35,7 @@ func TestLinkedCode(t *testing.T) {
 		limit  int64 // on linux/amd64; debug information adds about a third
 		absent []string
 	}{
+		{"standalonemain", 2_000_000, []string{"internal/engine.", "internal/msgpack.Append"}},
 		{"cachemain", 4_450_000, unusedInMemory},
 		{"memorymain", 4_860_000, unusedInMemory},
 		{"directorymain", 7_550_000, unused},

@@ -75,6 +75,7 @@ func TestDependencies(t *testing.T) {
 		"store":         {"net", "runtime/cgo", server, lua},
 		"types":         {"net", "runtime/cgo", server, lua},
 		"types/table":   {"net", "runtime/cgo", server, lua},
+		"types/cache":   {"net", "runtime/cgo", module + "internal/engine"},
 		"types/lock":    {"net", "runtime/cgo", server},
 		"types/queue":   {"net", "runtime/cgo", server},
 		"types/limiter": {server}, // has HTTP middleware

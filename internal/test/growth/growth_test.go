@@ -19,7 +19,7 @@ const root = "../../.."
 
 // counted lists the packages whose basic blocks are counted. The program needs its own package for the coverage hooks.
 var counted = []string{
-	"./internal/test/growth", "./internal/ds/...", "./internal/engine/...", "./internal/command/...", "./internal/cache",
+	"./internal/test/growth", "./internal/ds/...", "./internal/engine/...", "./internal/command/...", "./types/cache",
 	"./types", "./store", "github.com/google/btree",
 }
 

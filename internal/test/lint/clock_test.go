@@ -15,6 +15,13 @@ func clockExceptions() map[string]string {
 	return map[string]string{
 		"internal/command/backoff.go":             "paces a caller's retries, and is not part of any op",
 		"types/update_turn.go":                    "bounds a wait for another goroutine, even if the store's clock is stopped",
+		"types/cache/call.go":                     "LoadTimeout follows the system clock",
+		"types/cache/compute.go":                  "times the warning of a long wait",
+		"types/cache/expire.go":                   "jitter; a cache is never replayed",
+		"types/cache/hash.go":                     "the seeds that prevent hash flooding",
+		"types/cache/stats.go":                    "the age of a failure, for diagnostics",
+		"types/cache/sweep.go":                    "spreads concurrent writers over the shards",
+		"types/cache/watchdog.go":                 "LoadTimeout follows the system clock",
 		"store/open_lock.go":                      "waits for another process, even if the store's clock is stopped",
 		"store/redistest/bubble.go":               "lets virtual time pass at the end of a synctest bubble",
 		"store/redistest/check.go":                "timeout for the goroutines of a closed fake to exit",

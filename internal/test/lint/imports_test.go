@@ -27,6 +27,7 @@ func layers() []row {
 		{"internal/base/invariants", nil}, // any package may import it
 		{"internal/base/asynclog", nil},   // any package may import it
 		{"internal/base/clocks", nil},     // any package may import it
+		{"internal/base/errs", nil},       // any package may import it
 		{"internal/base/neterr", nil},     // any package may import it
 		{"internal/base/fpmath", nil},     // any package may import it
 		{"internal/base/redisver", nil},   // any package may import it
@@ -94,7 +95,7 @@ func layers() []row {
 		{"internal/engine", []string{"internal/ds/...", "internal/wire/bufpool", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/base/pacer", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
 		{"internal/persist/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},
 		{"internal/persist/durable", []string{"internal/wire/bufpool", "internal/persist/...", "internal/persist/backup", "internal/effect", "internal/engine", "internal/base/ctxcall", "internal/persist/vfs/...", "persist/..."}},
-		{"internal/cache", []string{"internal/handles", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu", "internal/msgpack"}},
+		{"internal/cachehost", []string{"internal/handles"}},
 		{"internal/engine/runner", []string{"internal/engine", "internal/base/overcommit"}},
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
@@ -110,7 +111,7 @@ func layers() []row {
 		{"internal/repl/changefeed", []string{"internal/engine", "internal/persist/durable", "internal/base/ctxcall", "persist/...", "replicate/..."}},
 		{"internal/repl", []string{"internal/persist/...", "internal/effect", "internal/engine", "internal/persist/durable", "internal/repl/changefeed", "internal/base/glob", "internal/pubsub", "internal/repl/propagate", "internal/engine/runner", "persist/...", "replicate/...", msgpack}},
 		{"internal/repl/replica", []string{"internal/persist/...", "internal/ds/...", "internal/command", "internal/command/arg", "internal/persist/durable", "internal/effect", "internal/engine", "internal/command/replay", "internal/command/replay/eval", "internal/command/replay/omit", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/persist/vfs/...", "persist/..."}},
-		{"internal/marshal", []string{"internal/ds/short", "internal/effect", "internal/engine", "internal/msgpack"}},
+		{"internal/marshal", []string{"internal/ds/short", "internal/effect", "internal/msgpack"}},
 		{"internal/bridge", []string{"internal/repl/changefeed", "replicate/...", "internal/handles", "internal/persist/vfs/...", "internal/sharding", "internal/command", "internal/command/arg", "internal/command/reply", "internal/persist/durable", "internal/engine", "internal/engine/protected", "internal/repl"}},
 		{"internal/bridge/scripterr", []string{"internal/persist/durable", "internal/bridge", "internal/command", "internal/command/arg", "internal/engine", "internal/sharding"}},
 		{"internal/bridge/scriptrun", []string{"internal/bridge", "internal/marshal", "internal/bridge/scripterr", "internal/command", "internal/command/scripting",
@@ -129,7 +130,8 @@ func layers() []row {
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"internal/table/layout", []string{"internal/msgpack"}},
-		{"types", []string{"internal/base/ctxcall", "internal/table/layout", "internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
+		{"types/cache", []string{"internal/cachehost", "internal/handles", "internal/base/ctxcall", "internal/base/heapsize", "internal/pubsub", "internal/ds/tinylfu", "internal/marshal", "internal/msgpack"}},
+		{"types", []string{"internal/base/ctxcall", "internal/table/layout", "internal/marshal", "internal/bridge", "store", "internal/ds/short", "internal/cachehost", "types/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/engine", "store"}},
 		{"types/lock", []string{"internal/base/overcommit", "internal/bridge/evictable", "internal/base/ctxcall", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "internal/engine/protected", "types", "store", "internal/bridge/scriptrun", "internal/hashslot"}},
@@ -171,7 +173,7 @@ func layers() []row {
 		{"store/cmd/reside", []string{"internal/cli/..."}},
 		{"store/cluster/...", []string{xxhash, "internal/...", "persist/...", "replicate/...", "store", "store/debug", "store/remote", "store/resp",
 			"go.etcd.io/raft/v3/...", "google.golang.org/protobuf/proto", "github.com/urfave/cli/v3"}}, // in its own module
-		{"examples/...", []string{"types", "types/limiter", "types/queue", "types/table", "store", "store/resp", "store/redistest",
+		{"examples/...", []string{"types", "types/cache", "types/limiter", "types/queue", "types/table", "store", "store/resp", "store/redistest",
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/peer", []string{"types", "types/limiter", "types/lock", "types/queue", "store", "store/remote"}},
 		{"internal/test/interop/...", []string{"types", "types/table", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
@@ -246,7 +248,7 @@ func tableName(quoted string) (pkg string, ok bool) {
 
 func (r row) allows(pkg string) bool {
 	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch",
-		"internal/base/clocks", "internal/base/redisver", "internal/base/tracing"}
+		"internal/base/clocks", "internal/base/errs", "internal/base/redisver", "internal/base/tracing"}
 	covers := func(name string) bool {
 		if name == "internal/persist/..." {
 			return rowOf(pkg).pkg == name

@@ -1,0 +1,121 @@
+package cache
+
+import (
+	"context"
+	"slices"
+)
+
+// maxSingleLoads is the number of keys that one GetMany loads at a time if there is no bulk loader.
+const maxSingleLoads = 16
+
+// GetMany is like Get for several keys, and returns the values of those that exist. It waits for the keys that are
+// already being loaded, and fetches the other missing keys with one call of [Options].LoadMany. Without LoadMany, it
+// loads them separately, up to 16 at a time. After an error, the map holds the values found so far. O(n).
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
+	if err := c.core.checkRead(ctx); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(keys, isNaN) {
+		return nil, errNaN
+	}
+
+	var missing, staleKeys []K
+	values := make(map[K]V, len(keys))
+	for _, key := range keys {
+		hash := hashKey(&c.core.hasher, key)
+		shard := c.core.shardFor(hash)
+		v, found := read[K, V](shard, hash, key)
+		from := c.core.use(shard, hash, found)
+		c.core.countLookup(from)
+		if from != miss && found.hasValue() {
+			values[key] = v
+		}
+		switch {
+		case !c.core.opts.hasLoader:
+		case from == miss:
+			missing = append(missing, key)
+		case from == stale:
+			staleKeys = append(staleKeys, key)
+		}
+	}
+
+	batch := maxSingleLoads
+	if c.opts.LoadMany != nil {
+		batch = max(len(missing), 1)
+		queueRefresh(ctx, c, staleKeys, nil)
+	} else {
+		for i := range staleKeys {
+			queueRefresh(ctx, c, staleKeys[i:i+1], nil)
+		}
+	}
+
+	for keys := range slices.Chunk(missing, batch) {
+		if err := loadKeys(ctx, c, keys, values); err != nil {
+			return values, err
+		}
+	}
+	return values, nil
+}
+
+// loadKeys loads keys, sharing the loads that are already running, and adds the results to values. It returns the
+// first error.
+func loadKeys[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K, values map[K]V) (first error) {
+	caller := taskOf(ctx)
+	inTx := c.core.host.InTx(ctx)
+	l := newLoad[K, V](nil, inTx)
+	defer func() { abortUnlessBegun(c, l) }()
+
+	refs := make([]loadRef[K, V], 0, len(keys))
+	for _, key := range keys {
+		ref, e := claim(c, l, caller, hashKey(&c.core.hasher, key), key, false)
+		if e != nil {
+			addValue(values, e)
+			continue
+		}
+		refs = append(refs, ref)
+		if ref.load == l && c.opts.LoadMany == nil {
+			begin(ctx, c, l)
+			superviseInBackground(c, l)
+			l = newLoad[K, V](nil, inTx)
+		}
+	}
+	if len(l.keys) > 0 {
+		begin(ctx, c, l)
+		superviseInBackground(c, l)
+	}
+
+	for _, ref := range refs {
+		err := ref.load.call.await(ctx, caller)
+		if err == nil {
+			addValue(values, ref.load.entries[ref.index])
+		} else if first == nil {
+			first = err
+		}
+	}
+	return first
+}
+
+// addValue adds the value of the immutable entry e to values, unless e is nil or negative.
+func addValue[K comparable, V any](values map[K]V, e *header) {
+	if v, ok := valueOf[K, V](e); ok {
+		values[keyOf[K](e)] = v
+	}
+}
+
+// callBulkLoader calls Options.LoadMany and fills in l.entries. It discards the values of other keys, because a write
+// of such a key during the call would have gone unnoticed.
+func callBulkLoader[K comparable, V any](c *Cache[K, V], l *load[K, V]) error {
+	values, err := c.opts.LoadMany(&l.call, slices.Clone(l.keys))
+	index := make(map[K]int, len(l.keys))
+	for i, key := range l.keys {
+		index[key] = i
+	}
+	for key, loaded := range values {
+		if i, ok := index[key]; ok {
+			l.entries[i] = loadedEntry(c, key, loaded.V, loaded.TTL)
+		} else {
+			c.core.discard(&(&entry[K, V]{key: key, value: loaded.V}).header)
+		}
+	}
+	return err
+}
