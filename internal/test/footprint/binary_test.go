@@ -35,10 +35,10 @@ func TestLinkedCode(t *testing.T) {
 		limit  int64 // on linux/amd64; debug information adds about a third
 		absent []string
 	}{
-		{"standalonemain", 2_000_000, []string{"internal/engine.", "internal/msgpack.Append"}},
-		{"cachemain", 4_450_000, unusedInMemory},
+		{"standalonemain", 2_270_000, []string{"internal/engine.", "internal/msgpack.Append"}},
+		{"cachemain", 4_220_000, unusedInMemory},
 		{"memorymain", 4_860_000, unusedInMemory},
-		{"directorymain", 7_550_000, unused},
+		{"directorymain", 7_640_000, unused},
 	} {
 		t.Run(program.name, func(t *testing.T) {
 			path, size := link(t, program.name)

@@ -44,7 +44,7 @@ func TestFunctionsInUserPackages(t *testing.T) {
 		"handles": 1450,
 		"caller":  1150,
 		"others":  1500,
-		"cache":   1050,
+		"cache":   700,
 		"jobs":    450,
 		"records": 830,
 	} {
@@ -62,7 +62,7 @@ func TestFunctionsInUserPackages(t *testing.T) {
 // over a hundred functions to it.
 func TestFunctionsInTestsOfTypes(t *testing.T) {
 	archive := runGo(t, "list", "-export", "-test", `-f={{if eq .Name "types_test"}}{{.Export}}{{end}}`, module+"types")
-	require.LessOrEqual(t, len(functions(t, archive)), 25500)
+	require.LessOrEqual(t, len(functions(t, archive)), 18500)
 }
 
 func TestDependencies(t *testing.T) {

@@ -33,10 +33,10 @@ func (d *declaration) takesContext() bool {
 // An api holds declarations by names such as "Hash.Set" and "types.GetMany".
 type api map[string]*declaration
 
-// parseAPI reads the declarations of packages types and store below the directory root.
+// parseAPI reads the declarations of packages types, cache and store below the directory root.
 func parseAPI(root string) api {
 	all := api{}
-	for _, pkg := range []string{"types", "store"} {
+	for _, pkg := range []string{"types", "types/cache", "store"} {
 		for _, path := range must(filepath.Glob(filepath.Join(root, pkg, "*.go"))) {
 			if strings.HasSuffix(path, "_test.go") {
 				continue

@@ -22,7 +22,7 @@ import (
 // This file derives calls from the public API.
 
 // packages are the directories whose calls must be covered.
-var packages = []string{"store", "store/script", "types", "types/limiter", "types/lock", "types/queue", "types/table"}
+var packages = []string{"store", "store/script", "types", "types/cache", "types/limiter", "types/lock", "types/queue", "types/table"}
 
 func TestEveryCallIsCovered(t *testing.T) {
 	covered := map[string]bool{}

@@ -28,14 +28,14 @@ import (
 // exempt lists, by reason, the calls that are not checked.
 var exempt = map[string]string{
 	"only reads": `types.GetMany types.GetManyWith types.LCS types.Topic.Subscribers types.Topic.Subscribe
-		types.Topics.Subscribe types.Cache.Events types.Cache.Save table.NewSnapshot table.Table.Changes
+		types.Topics.Subscribe cache.Cache.Events cache.Cache.Save table.NewSnapshot table.Table.Changes
 		store.Store.View store.Store.Watch store.Store.Events store.Store.EventsWith store.Events.Next
 		store.Store.Frequency store.Verify`,
 	"changes no data": `store.WithSync store.Store.Backup store.Store.Export store.Store.Save store.Store.Sync
 		store.Store.SyncBackup store.Store.WaitDurable store.Store.Replicate store.Store.Promote`,
 	"returns a new store": `store.OpenBackend store.OpenBackup store.OpenContext store.OpenPast
 		store.OpenReadOnly`,
-	"its load is shared, and outlasts the context":    `types.Cache.GetOrLoad types.Cache.Refresh`,
+	"its load is shared, and outlasts the context":    `cache.Cache.GetOrLoad cache.Cache.Refresh`,
 	"the end of its context is how it is stopped":     `queue.Queue.Repeat queue.Queue.Run`,
 	"runs in a transaction, as in store.Store.Update": `queue.Tx.AddAfter queue.Tx.AddWith`,
 }
@@ -127,7 +127,7 @@ func typesCalls() map[string]prepareFunc {
 			run := func(ctx context.Context) (any, error) { return types.NewTopic[string](s, "topic").Publish(ctx, "a") }
 			return call{run: run, data: countMessages(t, s)}
 		},
-		"types.Cache.Restore": func(t *testing.T, s *store.Store) call {
+		"cache.Cache.Restore": func(t *testing.T, s *store.Store) call {
 			c := must(types.NewCache(s, types.CacheOptions[string, int64]{}))
 			var file bytes.Buffer
 			require.NoError(t, c.Set(t.Context(), "a", 1, 0))

@@ -39,6 +39,7 @@ func TestFirstProgramContinued(t *testing.T) {
 	first = strings.Replace(first, "import (\n", `import (
 	"github.com/redis/go-redis/v9"
 	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types/cache"
 	"github.com/residedb/reside/types/queue"
 	"github.com/residedb/reside/types/table"
 `, 1)

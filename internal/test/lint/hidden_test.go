@@ -21,6 +21,9 @@ func hiddenMembersRule(all []*file) (findings []string) {
 		}
 
 		source := resolve(d.file, d.spec.Type)
+		if source == sharedByPublicPackages {
+			continue
+		}
 		if source.hidden() && d.spec.Assign.IsValid() {
 			report(d.spec, "is an alias of %s, whose members go doc hides: declare the type here", source.name)
 		} else if members := decls.members(source, false); source.hidden() && len(members) > 0 {
@@ -53,6 +56,10 @@ func hiddenMembersRule(all []*file) (findings []string) {
 	}
 	return findings
 }
+
+// sharedByPublicPackages is exported by store and types/cache, neither of which may import the other. The comments of its
+// aliases list its field.
+var sharedByPublicPackages = typeName{"internal/base/errs", "GapError"}
 
 // A typeName identifies a type of the project by its package's directory and its name.
 type typeName struct{ dir, name string }
