@@ -60,15 +60,18 @@ func TestCacheFollowsItsBubble(t *testing.T) {
 // TestCacheOutlivesBubbles uses a cache as a program's tests would use a global one. Stopping a timer outside its bubble
 // is a fatal error.
 func TestCacheOutlivesBubbles(t *testing.T) {
-	c := newCache(t, Options[int, int]{Load: func(ctx context.Context, _ int) (int, bool, error) {
-		<-ctx.Done()
-		return 0, false, ctx.Err()
+	c := newCache(t, Options[int, int]{Load: func(_ context.Context, key int) (int, bool, error) {
+		time.Sleep(time.Duration(key) * time.Minute)
+		return 0, false, nil
 	}})
 	for _, ttl := range []time.Duration{time.Hour, time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			require.NoError(t, c.Set(t.Context(), 1, 1, ttl))
 			_, _, err := c.Get(t.Context(), 2)
 			require.ErrorIs(t, err, context.DeadlineExceeded)
+			time.Sleep(time.Minute) // until the loader has returned
+			_, _, err = c.Get(t.Context(), 0)
+			require.NoError(t, err)
 		})
 	}
 	require.NoError(t, c.Close())
