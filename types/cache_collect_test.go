@@ -147,3 +147,12 @@ func TestOnRemoveMayCloseCache(t *testing.T) {
 		require.Equal(t, 3, removed)
 	})
 }
+
+func TestCacheOfClosedStoreIsClosed(t *testing.T) {
+	s := newStore(t)
+	require.NoError(t, s.Close())
+	for range 100 {
+		require.ErrorIs(t, cacheOn(t, s, intOptions{}).Set(t.Context(), 0, 0, 0), store.ErrClosed)
+	}
+	collectUntil(t, "the caches must leave the store's list", func() bool { return len(bridge.Handles(s).Caches.All()) == 0 })
+}

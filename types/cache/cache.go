@@ -24,7 +24,7 @@ type Cache[K comparable, V any] struct {
 // be closed.
 //
 // It logs panics and the failures of background loads to [log/slog.Default], without keys or values. It uses the system
-// clock or, if it is created in a [testing/synctest] bubble, the clock of that bubble.
+// clock. For its TTLs to follow the clock of a [testing/synctest] bubble, it must be created in that bubble.
 func New[K comparable, V any](o Options[K, V]) (*Cache[K, V], error) {
 	if fault := invalidOption(&o); fault != "" {
 		return nil, optionsError("cache", fault)

@@ -171,3 +171,20 @@ func TestEstimateBytesLimitsTheHeap(t *testing.T) {
 		require.NoError(t, c.Close())
 	}
 }
+
+func TestCloseFromOutsideBubbleOfLoad(t *testing.T) {
+	// These channels are created outside the bubble, so both sides can use them.
+	loading, closed := make(chan struct{}), make(chan struct{})
+	c := newCache(t, Options[int, int]{Load: func(context.Context, int) (int, bool, error) {
+		close(loading)
+		<-closed
+		return 1, true, nil
+	}})
+	go func() {
+		<-loading
+		_ = c.Close()
+		close(closed)
+	}()
+	synctest.Test(t, func(t *testing.T) { _, _, _ = c.Get(t.Context(), 0) })
+	require.Zero(t, c.Stats().Entries)
+}

@@ -19,7 +19,7 @@ import (
 // The eviction policy is a variant of W-TinyLFU with an adaptive window. The options choose one of three layouts:
 //
 //	MaxEntries          each shard has a policy of its own, and uses the policy's lock
-//	Weigh, or no limit  all shards share one policy, and each has a lock of its own
+//	Weigh, or no limit  all shards share one policy, and each has a lock of its own, unless there is only one
 //	LRU                 all shards share one lruList, and the lock of one policy that is otherwise unused
 //
 // The lock order is a policy, then a shard. User code, which includes the clock of a store, may panic. It never runs

@@ -39,9 +39,8 @@ func (c *Cache[K, V]) Clear(ctx context.Context) error {
 
 // Clear removes all entries from this cache only.
 func (c *core) Clear() {
-	now := c.now()
 	for i := range c.shards {
-		w := write{now: now}
+		w := write{now: c.now()}
 		shard := &c.shards[i]
 		shard.mu.Lock()
 		c.typed.supersedeAll(c, i)

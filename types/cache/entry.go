@@ -32,9 +32,9 @@ import (
 //   - A torn copy is harmless to the garbage collector, which looks at each pointer word by itself, and never at a
 //     length, a capacity or an interface's type word. Go never tears an aligned word, so each pointer is one that was
 //     stored. Its object is alive: the writer uses typed assignments, whose write barrier shades the overwritten pointer,
-//     as that of an atomic.Pointer does.
-//   - A valid copy was current at some moment of the read. An entry is busy from its eviction until it is in the table
-//     again, and one that was removed in another way never changes again.
+//     as that of an atomic.Pointer does. The runtime also scans the vector registers through which a copy passes.
+//   - A valid copy was current at some moment of the read. A spare is busy from its eviction until it is in the table
+//     again, and any other entry that was removed never changes again.
 //
 // The race detector would report the discarded copies, and other processors would need barriers. In those builds, all
 // entries are immutable, and all stores are atomic; see seqlocks.

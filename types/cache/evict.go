@@ -99,6 +99,9 @@ func (c *core) admit(w *write, p *policy) {
 		}
 	}
 
+	if c.hasTinyPolicies(w) {
+		over = false // shrink compares the entries of several policies
+	}
 	for ; over; over = c.overLimit(w) {
 		for candidate.entry == nil && p.window.exceeds(limit) {
 			candidate = c.byHash(p.window.pop(), w.hash)
@@ -115,7 +118,7 @@ func (c *core) admit(w *write, p *policy) {
 		}
 
 		p.rejections = 0
-		if candidate.entry != nil && candidate.entry.hash == victim.hash {
+		if candidate.entry == victim {
 			candidate = position{}
 		}
 		c.evict(w, p, position{entry: victim}, false)
@@ -286,7 +289,7 @@ func (c *core) evictOne(w *write, p *policy) bool {
 	return victim != nil
 }
 
-// evict removes the key of at.entry, if it is still there, and retains a mutable entry for reuse. The rest of the
+// evict removes at.entry, if it is still in its table, and retains it for reuse if it is mutable. The rest of the
 // position is a hint. rejected is true if the entry has just left the window. The caller must hold the lock of p.
 func (c *core) evict(w *write, p *policy, at position, rejected bool) {
 	hash := at.entry.hash
@@ -296,7 +299,8 @@ func (c *core) evict(w *write, p *policy, at position, rejected bool) {
 		s.mu.Lock()
 	}
 	if t := s.table.Load(); !t.holds(at) {
-		at = t.findHash(hash)
+		e := at.entry
+		at = t.findFunc(hash, func(other *header) bool { return other == e })
 	}
 	if at.entry != nil {
 		c.drop(w, s, hash, at, EventEvicted)

@@ -55,10 +55,12 @@ func (c *core) startLifetime() {
 	l := &lifetime{weak: weak.Make(c)}
 	c.lifetime = l
 	c.life, l.cancel = context.WithCancel(c.host.Context)
+	c.life.Done() // creates the channel now, and not in a testing/synctest bubble that the cache outlives
 	c.sweeper.timer = new(sweepTimer)
 
-	// Cleanups and finalizers run outside any testing/synctest bubble, where using the bubble's channels and timers is
-	// a fatal error. In a bubble, the remains of a collected cache stay until the host is closed.
+	// Cleanups and finalizers run outside any bubble, where using the bubble's channels and timers is a fatal error. In a
+	// bubble, the remains of a collected cache stay until its timer fires or its store is closed.
+	hasStore := c.host.Handles != nil
 	ref := l.weak.Value
 	inBubble := clocks.InSynctest()
 	switch {
@@ -66,24 +68,31 @@ func (c *core) startLifetime() {
 		ref = func() *core { return c }
 	case c.opts.hasOnRemove:
 		runtime.SetFinalizer(c, func(c *core) { go c.Contain(closeTask, c.close) })
-	case !inBubble && c.host.Handles != nil:
+	case inBubble:
+	case hasStore:
 		runtime.AddCleanup(l, func(cancel context.CancelFunc) { cancel() }, l.cancel)
+	default:
+		runtime.AddCleanup(l, (*sweepTimer).stop, c.sweeper.timer)
 	}
-	if c.host.Handles != nil {
-		l.unregister = register(c.life, c.host, ref, c.sweeper.timer)
+	if hasStore {
+		c.register(ref)
 	}
 }
 
-// register lists a cache in its store, and closes the cache when life ends. The function ref returns the cache, or nil
+// register lists c in its store, and closes it when c.life ends, which may be at once. The function ref returns c, or nil
 // once that has been collected.
-func register(life context.Context, host *cachehost.Host, ref func() *core, timer *sweepTimer) (unregister func()) {
-	unregister = host.Handles.Caches.Add(func() handles.Cache {
+func (c *core) register(ref func() *core) {
+	// The store retains the functions below, so they must not refer to c or its lifetime.
+	host := c.host
+	timer := c.sweeper.timer
+	unregister := host.Handles.Caches.Add(func() handles.Cache {
 		if c := ref(); c != nil {
 			return c
 		}
 		return nil
 	})
-	context.AfterFunc(life, func() {
+	c.lifetime.unregister = unregister
+	context.AfterFunc(c.life, func() {
 		if c := ref(); c != nil {
 			c.Contain(closeTask, c.close)
 			return
@@ -96,7 +105,6 @@ func register(life context.Context, host *cachehost.Host, ref func() *core, time
 		unregister()
 		timer.stop()
 	})
-	return unregister
 }
 
 // join subscribes the new cache to an InvalidationTopic. If that fails, it closes the cache.

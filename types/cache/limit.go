@@ -1,6 +1,9 @@
 package cache
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+)
 
 // setLimits sets the maximum number of entries and the maximum weight. Zero means no limit.
 func (c *core) setLimits(maxEntries int, maxWeight int64) {
@@ -42,9 +45,41 @@ func (c *core) shrink(w *write) {
 	empty := 0 // consecutive policies that had nothing to evict
 	for i := int(w.hash >> 8 & 0xff); empty < len(c.policies) && c.overLimit(w); i++ {
 		empty++
-		if c.evictOne(w, &c.policies[i&(len(c.policies)-1)]) {
+		p := &c.policies[i&(len(c.policies)-1)]
+		if c.hasTinyPolicies(w) {
+			p = c.weakestPolicy(w, i)
+		}
+		if c.evictOne(w, p) {
 			empty = 0
 		}
 		c.commit(w)
 	}
+}
+
+// minPolicySize is the number of entries that a policy needs to choose well.
+const minPolicySize = 16
+
+// hasTinyPolicies reports whether the entries are spread over too many policies, because Resize has lowered the limit.
+func (c *core) hasTinyPolicies(w *write) bool {
+	return len(c.policies) > 1 && c.totals.entries.Load()+w.entries < int64(len(c.policies))*minPolicySize
+}
+
+// weakestPolicy compares the victims of several policies, beginning at the given index, and returns the policy whose
+// victim is used least.
+func (c *core) weakestPolicy(w *write, first int) *policy {
+	weakest := &c.policies[first&(len(c.policies)-1)]
+	highest := int64(math.MinInt64)
+	for i, left := 0, sampleSize; i < len(c.policies) && left > 0; i++ {
+		p := &c.policies[(first+i)&(len(c.policies)-1)]
+		p.mu.Lock()
+		if victim := c.victim(p, w.hash, true); victim != nil {
+			left--
+			if score := p.freq.Score(p.victimAccess); score > highest {
+				weakest = p
+				highest = score
+			}
+		}
+		p.mu.Unlock()
+	}
+	return weakest
 }

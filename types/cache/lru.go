@@ -1,5 +1,7 @@
 package cache
 
+import "math"
+
 // An lruList orders the entries of a cache with Options.LRU by their last use, the most recent at the front. It is a
 // circular doubly linked list whose nodes are elements of a slice. An entry stores the index of its node in its access
 // field, so the entries of other caches need no room for links. Like policy, the list refers to entries by hash.
@@ -64,13 +66,13 @@ func (l *lruList) remove(i uint32) {
 	}
 }
 
-// back returns the hash of the least recently used entry other than spareHash. ok is false if there is none.
-func (l *lruList) back(spareHash uint64) (hash uint64, ok bool) {
+// back returns the node of the least recently used entry other than that of spare, or root if there is none.
+func (l *lruList) back(spare uint32) uint32 {
 	i := l.nodes[root].prev
-	if i != root && l.nodes[i].hash == spareHash {
+	if i == spare {
 		i = l.nodes[i].prev
 	}
-	return l.nodes[i].hash, i != root
+	return i
 }
 
 // hashes returns the hashes of all entries, the most recently used first.
@@ -99,12 +101,19 @@ func (l *lruList) unlink(i uint32) {
 // evictLeastRecent evicts the least recently used entry other than the one that w has stored. It reports false if there
 // is none. The caller must hold the lock of the shards.
 func (c *core) evictLeastRecent(w *write) bool {
-	hash, ok := c.lru.back(w.hash)
-	if ok {
-		s := c.shardFor(hash)
-		c.evict(w, s.policy, s.table.Load().findHash(hash), false)
+	spare := uint32(math.MaxUint32)
+	if w.stored != nil {
+		spare = w.stored.access.Load()
 	}
-	return ok
+	node := c.lru.back(spare)
+	if node == root {
+		return false
+	}
+	hash := c.lru.nodes[node].hash
+	s := c.shardFor(hash)
+	at := s.table.Load().findFunc(hash, func(e *header) bool { return e.access.Load() == node })
+	c.evict(w, s.policy, at, false)
+	return true
 }
 
 // trimLRU evicts entries until the cache is within its limits. The caller must hold the lock of the shards.

@@ -94,6 +94,27 @@ func (t *table) findHash(hash uint64) position {
 	return position{}
 }
 
+// findFunc is like findHash for an entry that also satisfies match. Keys that differ only in the dynamic type of an
+// interface have equal hashes.
+func (t *table) findFunc(hash uint64, match func(*header) bool) position {
+	if at := t.findHash(hash); at.entry == nil || match(at.entry) {
+		return at
+	}
+	for n := range t.groups {
+		at := (int(hash) + n) & (len(t.groups) - 1)
+		g := &t.groups[at]
+		for slot := range slots {
+			if e := g.slots[slot].Load(); e != nil && match(e) {
+				return position{e, at, slot}
+			}
+		}
+		if g.tags.Load() < overflowOne {
+			break
+		}
+	}
+	return position{}
+}
+
 // find returns the position of the entry for key. The caller must hold the shard lock.
 func find[K comparable](t *table, hash uint64, key K) position {
 	mask := len(t.groups) - 1

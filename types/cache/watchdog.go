@@ -91,8 +91,14 @@ func (w *watchdog) close(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.closed = err
-	for w.first != nil {
-		w.abandon(w.first, err)
+
+	// The timer and the channel of a call in a testing/synctest bubble cannot be used from outside. That call runs on.
+	var next *call
+	for l := w.first; l != nil; l = next {
+		next = l.watch.next
+		if l.watch.ownTimer == nil || clocks.InSynctest() {
+			w.abandon(l, err)
+		}
 	}
 	if w.timer != nil {
 		w.timer.Stop()
