@@ -446,3 +446,70 @@ func TestCacheLoadDoesNotWaitForOnRemove(t *testing.T) {
 		require.Equal(t, -1, <-removed)
 	})
 }
+
+func TestCacheGetManyOrLoad(t *testing.T) {
+	src := new(bulkSource)
+	withCache(t, intOptions{Stale: time.Hour}, func(t *testing.T, c *intCache) {
+		requireValues := func(keys ...int) {
+			t.Helper()
+			values, err := c.GetManyOrLoad(t.Context(), append(keys, -1), src.load)
+			require.NoError(t, err)
+			require.Len(t, values, len(keys))
+			for _, key := range keys {
+				require.Equal(t, 10*key, values[key])
+			}
+		}
+		requireValues(1, 2)
+		requireValues(1, 2)
+		require.Equal(t, [][]int{{1, 2, -1}, {-1}}, src.taken())
+		require.False(t, cacheHas(t, c, 3), "Get must not use the loader of another call")
+
+		time.Sleep(time.Minute)
+		requireValues(1, 2)
+		synctest.Wait()
+		require.ElementsMatch(t, [][]int{{1, 2}, {-1}}, src.taken(), "stale values must be refreshed together")
+	})
+}
+
+func TestCacheLimitsLoadsWithoutCallers(t *testing.T) {
+	const limit = 1024
+	var running atomic.Int64
+	o := intOptions{Load: func(ctx context.Context, key int) (int, bool, error) {
+		running.Add(1)
+		defer running.Add(-1)
+		select {
+		case <-ctx.Done():
+			return 0, false, ctx.Err()
+		case <-time.After(30 * time.Second):
+			return key, true, nil
+		}
+	}}
+	loggedBy(t, func(t *testing.T, s *store.Store) {
+		c := cacheOn(t, s, o)
+		giveUp := func(key int) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			var err error
+			if key%2 == 0 {
+				_, _, err = c.Get(ctx, key)
+			} else {
+				_, err = c.GetMany(ctx, key, key)
+			}
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+		}
+		for round := range 2 {
+			first := round * 2 * limit
+			for key := first; key < first+2*limit; key++ {
+				giveUp(key)
+			}
+			synctest.Wait()
+			require.EqualValues(t, limit, running.Load())
+
+			// A load that still has a caller goes on, although its first caller has left.
+			go giveUp(-2 - 2*round)
+			synctest.Wait()
+			require.True(t, cacheHas(t, c, -2-2*round))
+			require.EqualValues(t, (round+1)*(limit+1), c.Stats().Entries)
+		}
+	})
+}

@@ -30,6 +30,7 @@ type call struct {
 	inTx      bool         // the first caller is in a transaction of the store
 	refresh   bool         // it replaces stale entries in the background
 	outdated  bool         // it is a Refresh whose result must not be stored; guarded by the lock of its key's shard
+	waiters   atomic.Int64 // the keys that callers have claimed and not left; canceled once it must not be joined
 	abandoned atomic.Bool  // a caller has stopped waiting
 	span      tracing.Span // nil unless the store has a tracer
 	began     time.Time    // by the cache's clock
@@ -213,15 +214,43 @@ func (l *call) whenFinished() <-chan struct{} {
 	return l.done
 }
 
+// canceled is the value of call.waiters from which a call cannot be joined.
+const canceled = -1
+
+// join counts a caller that will wait for one key of l. It reports false if l has been canceled.
+func (l *call) join() bool {
+	for {
+		n := l.waiters.Load()
+		if n == canceled {
+			return false
+		}
+		if l.waiters.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+}
+
+// leave undoes join for a caller that returns without the result.
+func (c *core) leave(l *call) {
+	if l.waiters.Add(-1) > 0 || l.refresh { // Options.MaxRefreshes limits the refreshes
+		return
+	}
+	if kept := c.watchdog.keepOrphan(l); !kept {
+		c.Log(slog.LevelWarn, "load canceled: too many loads have outlasted their callers; check the source, or lower LoadTimeout")
+	}
+}
+
 // await waits until l is finished or ctx is done, and returns the result. caller is the task of ctx.
-func (l *call) await(ctx context.Context, caller *task) error {
+func (c *core) await(ctx context.Context, l *call, caller *task) error {
 	if err := caller.beginWait(&l.task); err != nil {
+		c.leave(l)
 		return err
 	}
 	defer caller.endWait(&l.task)
 	select {
 	case <-ctx.Done():
 		l.abandoned.Store(true)
+		c.leave(l)
 		return ctx.Err()
 	case <-l.whenFinished():
 		return l.result()

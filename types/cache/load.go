@@ -13,9 +13,9 @@ import (
 // Other callers wait for a load as soon as it has claimed a key. Code that lets it claim one must first defer
 // abortUnlessBegun, because contexts, the tracer and the clock can panic.
 type load[K comparable, V any] struct {
-	call   call
-	loader Loader[K, V] // nil for the loaders of the options
-	keys   []K
+	call    call
+	loaders loaders[K, V]
+	keys    []K
 
 	// The immutable results by index of keys, nil if the source lacks the key. They are valid once the call has ended
 	// without an error.
@@ -24,6 +24,12 @@ type load[K comparable, V any] struct {
 	// The memory of keys and entries if there is one key.
 	oneKey   [1]K
 	oneEntry [1]*header
+}
+
+// loaders holds the loader that one call has passed, if any, in place of those of the options.
+type loaders[K comparable, V any] struct {
+	one  Loader[K, V]
+	many BulkLoader[K, V]
 }
 
 // A loadRef identifies one key of a load.
@@ -37,8 +43,8 @@ const uncached = -never
 
 const loadTask = "loading into a cache"
 
-func newLoad[K comparable, V any](loader Loader[K, V], inTx bool) *load[K, V] {
-	l := &load[K, V]{loader: loader}
+func newLoad[K comparable, V any](with loaders[K, V], inTx bool) *load[K, V] {
+	l := &load[K, V]{loaders: with}
 	l.call.inTx = inTx
 	l.keys = l.oneKey[:0]
 	return l
@@ -69,14 +75,14 @@ func loadKey[K comparable, V any](
 	}
 	caller := taskOf(ctx)
 	interrupt := ctx.Done()
-	l := newLoad(loader, c.core.host.InTx(ctx))
+	l := newLoad(loaders[K, V]{one: loader}, c.core.host.InTx(ctx))
 	defer abortUnlessBegun(c, l)
 
 	ref, e := claim(c, l, caller, hash, key, force)
 	switch {
 	case e != nil:
 	case ref.load != l:
-		err = ref.load.call.await(ctx, caller)
+		err = c.core.await(ctx, &ref.load.call, caller)
 	default:
 		// The caller has to wait anyway, so it supervises the load for as long as it can.
 		_ = caller.beginWait(&l.call.task) // a load that has not begun is not part of a cycle
@@ -84,6 +90,7 @@ func loadKey[K comparable, V any](
 		begin(ctx, c, l)
 		if !l.call.awaitEnd(interrupt) {
 			l.call.abandoned.Store(true)
+			c.core.leave(&l.call)
 			superviseInBackground(c, l)
 			return v, false, ctx.Err()
 		}
@@ -126,10 +133,12 @@ func claim[K comparable, V any](
 	calls := callsFor(c, hash)
 	if ref, ok := calls.loads[key]; ok {
 		shareable := !force && !l.call.inTx && !ref.load.call.inTx
-		if ref.load == l || shareable || ref.load.call.task.waitsFor(caller) {
+		wanted := ref.load == l || shareable || ref.load.call.task.waitsFor(caller)
+		if wanted && ref.load.call.join() {
 			return ref, nil
 		}
 	}
+	l.call.join()
 	return calls.addLoad(l, key, force), nil
 }
 
@@ -185,14 +194,16 @@ func callLoader[K comparable, V any](c *Cache[K, V], l *load[K, V]) (err error) 
 	var ok bool
 	single := len(l.keys) == 1
 	switch key := l.keys[0]; {
-	case l.loader != nil:
-		v, ttl, ok, err = l.loader(&l.call, key)
+	case l.loaders.one != nil:
+		v, ttl, ok, err = l.loaders.one(&l.call, key)
+	case l.loaders.many != nil:
+		err = callBulkLoader(c, l, l.loaders.many)
 	case single && c.opts.LoadWithTTL != nil:
 		v, ttl, ok, err = c.opts.LoadWithTTL(&l.call, key)
 	case single && c.opts.Load != nil:
 		v, ok, err = c.opts.Load(&l.call, key)
 	default:
-		err = callBulkLoader(c, l)
+		err = callBulkLoader(c, l, c.opts.LoadMany)
 	}
 	if err != nil {
 		return err

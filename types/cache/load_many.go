@@ -12,6 +12,11 @@ const maxSingleLoads = 16
 // already being loaded, and fetches the other missing keys with one call of [Options].LoadMany. Without LoadMany, it
 // loads them separately, up to 16 at a time. After an error, the map holds the values found so far. O(n).
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
+	return c.GetManyOrLoad(ctx, keys, nil)
+}
+
+// GetManyOrLoad is like GetMany, but calls load in place of the cache's loaders, also for a single missing key. O(n).
+func (c *Cache[K, V]) GetManyOrLoad(ctx context.Context, keys []K, load BulkLoader[K, V]) (map[K]V, error) {
 	if err := c.core.checkRead(ctx); err != nil {
 		return nil, err
 	}
@@ -31,7 +36,7 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
 			values[key] = v
 		}
 		switch {
-		case !c.core.opts.hasLoader:
+		case load == nil && !c.core.opts.hasLoader:
 		case from == miss:
 			missing = append(missing, key)
 		case from == stale:
@@ -39,18 +44,19 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
 		}
 	}
 
+	with := loaders[K, V]{many: load}
 	batch := maxSingleLoads
-	if c.opts.LoadMany != nil {
+	if load != nil || c.opts.LoadMany != nil {
 		batch = max(len(missing), 1)
-		queueRefresh(ctx, c, staleKeys, nil)
+		queueRefresh(ctx, c, staleKeys, with)
 	} else {
 		for i := range staleKeys {
-			queueRefresh(ctx, c, staleKeys[i:i+1], nil)
+			queueRefresh(ctx, c, staleKeys[i:i+1], with)
 		}
 	}
 
 	for keys := range slices.Chunk(missing, batch) {
-		if err := loadKeys(ctx, c, keys, values); err != nil {
+		if err := loadKeys(ctx, c, with, keys, values); err != nil {
 			return values, err
 		}
 	}
@@ -59,10 +65,13 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
 
 // loadKeys loads keys, sharing the loads that are already running, and adds the results to values. It returns the
 // first error.
-func loadKeys[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K, values map[K]V) (first error) {
+func loadKeys[K comparable, V any](
+	ctx context.Context, c *Cache[K, V], with loaders[K, V], keys []K, values map[K]V,
+) (first error) {
+	isBulk := with.many != nil || c.opts.LoadMany != nil
 	caller := taskOf(ctx)
 	inTx := c.core.host.InTx(ctx)
-	l := newLoad[K, V](nil, inTx)
+	l := newLoad(with, inTx)
 	defer func() { abortUnlessBegun(c, l) }()
 
 	refs := make([]loadRef[K, V], 0, len(keys))
@@ -73,10 +82,10 @@ func loadKeys[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K
 			continue
 		}
 		refs = append(refs, ref)
-		if ref.load == l && c.opts.LoadMany == nil {
+		if ref.load == l && !isBulk {
 			begin(ctx, c, l)
 			superviseInBackground(c, l)
-			l = newLoad[K, V](nil, inTx)
+			l = newLoad(with, inTx)
 		}
 	}
 	if len(l.keys) > 0 {
@@ -85,7 +94,7 @@ func loadKeys[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K
 	}
 
 	for _, ref := range refs {
-		err := ref.load.call.await(ctx, caller)
+		err := c.core.await(ctx, &ref.load.call, caller)
 		if err == nil {
 			addValue(values, ref.load.entries[ref.index])
 		} else if first == nil {
@@ -102,10 +111,10 @@ func addValue[K comparable, V any](values map[K]V, e *header) {
 	}
 }
 
-// callBulkLoader calls Options.LoadMany and fills in l.entries. It discards the values of other keys, because a write
+// callBulkLoader calls loader and fills in l.entries. It discards the values of other keys, because a write
 // of such a key during the call would have gone unnoticed.
-func callBulkLoader[K comparable, V any](c *Cache[K, V], l *load[K, V]) error {
-	values, err := c.opts.LoadMany(&l.call, slices.Clone(l.keys))
+func callBulkLoader[K comparable, V any](c *Cache[K, V], l *load[K, V], loader BulkLoader[K, V]) error {
+	values, err := loader(&l.call, slices.Clone(l.keys))
 	index := make(map[K]int, len(l.keys))
 	for i, key := range l.keys {
 		index[key] = i

@@ -12,7 +12,10 @@ import (
 // negative ttl, the value is returned to the waiting callers but not cached. ok is false if the source has no such key.
 type Loader[K comparable, V any] = func(ctx context.Context, key K) (v V, ttl time.Duration, ok bool, err error)
 
-// Loaded is one result of [Options].LoadMany.
+// A BulkLoader fetches the values of several keys for a [Cache]; see [Options].LoadMany.
+type BulkLoader[K comparable, V any] = func(ctx context.Context, keys []K) (map[K]Loaded[V], error)
+
+// Loaded is one result of a [BulkLoader].
 type Loaded[V any] struct {
 	V   V             // the value
 	TTL time.Duration // as for a [Loader]
@@ -41,18 +44,19 @@ type Options[K comparable, V any] struct {
 	TTL time.Duration
 	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
 	// Concurrent misses of one key share a single call, which runs in its own goroutine. Its context has the values
-	// of the first caller's context, but is canceled only by LoadTimeout or by closing the cache. An error is
-	// returned to all waiting callers and is not cached. If Load panics, the panic is logged, and all waiting callers
-	// panic. The default is no loading.
+	// of the first caller's context, but not its deadline. It is canceled by LoadTimeout, by closing the cache, or when
+	// the last caller stops waiting while 1,024 other loads are running without one. An error is returned to all waiting
+	// callers and is not cached. If Load panics, the panic is logged, and all waiting callers panic with an error that has
+	// its value and stack. The default is no loading.
 	Load func(ctx context.Context, key K) (v V, ok bool, err error)
 	// Stale is how long after its TTL an entry is still returned, without waiting, while a new value is loaded in
-	// the background. The default is 0.
+	// the background. It follows every TTL, including one that a loader or Set has chosen. The default is 0.
 	Stale time.Duration
 	// NegativeTTL is how long the cache remembers that the source has no such key. Each of these entries has weight
 	// 1, so set MaxEntries if untrusted callers choose the keys. The default is not to remember missing keys.
 	NegativeTTL time.Duration
-	// LoadTimeout is the time, by the system clock, after which a load fails with [context.DeadlineExceeded]. The
-	// default is one minute.
+	// LoadTimeout is the time, by the system clock, after which a load fails with [context.DeadlineExceeded], and
+	// its result is discarded. Until then, further misses of the key wait for that load. The default is one minute.
 	LoadTimeout time.Duration
 
 	// LoadWithTTL replaces Load with a loader that also chooses the TTL of each value. The default is to use Load.
@@ -60,7 +64,7 @@ type Options[K comparable, V any] struct {
 	// LoadMany fetches the values of several keys for GetMany, and is called like Load. It omits the keys that the
 	// source lacks; values for other keys than the requested ones are not cached. A single missing key is fetched with
 	// Load or LoadWithTTL if one is set, and otherwise with LoadMany. The default is to load each key separately.
-	LoadMany func(ctx context.Context, keys []K) (map[K]Loaded[V], error)
+	LoadMany BulkLoader[K, V]
 	// Jitter, from 0 to 1, shortens each TTL by a random fraction of up to Jitter, so that entries that were stored
 	// together do not expire together. It also shortens RefreshBackoff, and the time that the maxStale of
 	// [Cache.Restore] leaves to each entry. The default is 0.

@@ -101,7 +101,7 @@ func lookup[K comparable, V any](
 	case from == miss:
 		return zero, false, miss, nil
 	case from == stale && canLoad:
-		queueRefresh(ctx, c, []K{key}, load)
+		queueRefresh(ctx, c, []K{key}, loaders[K, V]{one: load})
 	}
 	return v, found.hasValue(), from, nil
 }

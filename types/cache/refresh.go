@@ -17,7 +17,7 @@ type refresher[K comparable, V any] struct {
 // A refresh is a request to reload stale entries with one call of a loader.
 type refresh[K comparable, V any] struct {
 	ctx     context.Context // the reader's context, for its values
-	loader  Loader[K, V]
+	loaders loaders[K, V]
 	entries []*header // immutable
 }
 
@@ -29,13 +29,13 @@ const (
 
 // queueRefresh requests a refresh of the keys that are still stale, except those that are queued, being loaded or
 // backing off.
-func queueRefresh[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K, loader Loader[K, V]) {
+func queueRefresh[K comparable, V any](ctx context.Context, c *Cache[K, V], keys []K, with loaders[K, V]) {
 	if len(keys) == 0 {
 		return
 	}
 
 	// The context and the clock may panic, so they are used before any entry is marked.
-	job := refresh[K, V]{ctx: c.core.host.WithoutTx(ctx), loader: loader}
+	job := refresh[K, V]{ctx: c.core.host.WithoutTx(ctx), loaders: with}
 	now := c.core.now()
 	for _, key := range keys {
 		hash := hashKey(&c.core.hasher, key)
@@ -104,7 +104,7 @@ func runRefreshes[K comparable, V any](c *Cache[K, V]) {
 }
 
 func runRefresh[K comparable, V any](c *Cache[K, V], job refresh[K, V]) {
-	l := newLoad(job.loader, false)
+	l := newLoad(job.loaders, false)
 	l.call.refresh = true
 	defer abortUnlessBegun(c, l)
 	dequeued(c, job.entries, l)

@@ -9,7 +9,8 @@ import (
 )
 
 // Save writes the cache's values and their expiration times to w, for [Cache.Restore], and returns their number. It
-// omits "not found" results. The cache remains usable meanwhile. Call Save before Close. O(n log n).
+// omits "not found" results, and keys that would be restored as other keys, such as a time.Time in a named zone. The
+// cache remains usable meanwhile. Call Save before Close. O(n log n).
 //
 // Keys must be of a type that [Options].InvalidationTopic allows. Values are encoded with [Options].Codec, or else as
 // in a types.String. Without a Codec, V must be a type that a String stores whole, and must have no interfaces. Other

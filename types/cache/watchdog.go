@@ -17,12 +17,14 @@ type watchdog struct {
 	mu          sync.Mutex
 	first, last *call       // the running calls, oldest first
 	timer       *time.Timer // nil unless it is pending
+	orphans     int         // the running calls that all callers have left at some time
 	closed      error       // the result of all calls once the cache is closed
 }
 
 // A watch is the part of a call that the lock of the watchdog guards.
 type watch struct {
 	running    bool
+	orphan     bool
 	prev, next *call
 	ownTimer   *time.Timer // only in a testing/synctest bubble, whose timers do not fire outside it
 }
@@ -65,6 +67,31 @@ func (w *watchdog) stop(l *call, err error) bool {
 		close(l.ended)
 	}
 	return running
+}
+
+// maxOrphans limits the calls that run on without a caller. Otherwise a source that hangs would get another one for each
+// missing key, however few callers there are.
+const maxOrphans = 1024
+
+var errOrphan = fmt.Errorf("reside: cache load canceled, because too many loads have no caller: %w", context.Canceled)
+
+// keepOrphan lets l run on after its last caller has left, or else abandons it and reports false.
+func (w *watchdog) keepOrphan(l *call) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !l.watch.running || l.watch.orphan {
+		return true
+	}
+	if w.orphans < maxOrphans {
+		l.watch.orphan = true
+		w.orphans++
+		return true
+	}
+	if !l.waiters.CompareAndSwap(0, canceled) { // another caller has joined
+		return true
+	}
+	w.abandon(l, errOrphan)
+	return false
 }
 
 // check abandons the overdue calls, and starts the timer for the oldest of the others.
@@ -127,6 +154,9 @@ func (w *watchdog) unlink(l *call) bool {
 		return false
 	}
 	l.watch = watch{}
+	if old.orphan {
+		w.orphans--
+	}
 	if old.prev == nil {
 		w.first = old.next
 	} else {

@@ -19,10 +19,10 @@ const indexBytes = 36
 // that a substring or a subslice retains does not count. It takes O(1) for strings, byte slices and types without
 // references. For other types it follows the references, so the value must not be modified during the write.
 //
-// It does not enter shared resources. Channels, functions, contexts and time zones count as zero, and a struct that has
-// a field from package sync or sync/atomic counts only its own bytes. Its work is bounded: it samples large slices, maps
-// and trees, and counts only about 50,000 nodes of a linked list or a graph. Write a function of your own for such
-// values, and for those whose data is behind a lock.
+// It does not enter shared resources. Channels, functions, contexts and time zones count as zero, and a struct counts
+// only its own bytes if it has a mutex, or any other field from package sync or sync/atomic except a 64-bit counter. The
+// work is bounded: it samples large slices, maps and trees, and counts only about 50,000 nodes of a linked list or a
+// graph. Write a function of your own for such values, and for those whose data is behind a lock.
 func EstimateBytes[K comparable, V any](key K, v V) int64 {
 	own := heapsize.Allocated(unsafe.Sizeof(wideEntry[K, V]{})) + indexBytes
 	return own + heapsize.Referenced(key) + heapsize.Referenced(v)

@@ -15,8 +15,9 @@ import (
 // string or a pointer keeps a larger object alive.
 //
 // Channels, functions, unsafe and weak pointers, unique handles, contexts, time zones and reflect's types count as
-// zero. A struct that contains a type of sync or sync/atomic, or a pointer to a lock, counts only its own bytes,
-// because its fields may change concurrently. No other reachable memory may be written during the call.
+// zero. A struct that contains a type of sync or sync/atomic other than a 64-bit counter, or a pointer to a lock,
+// counts only its own bytes, because its fields may change concurrently. No other reachable memory may be written during
+// the call.
 //
 // The work is limited to about 260,000 references. Large slices, maps and trees are sampled, so the result can vary
 // between calls, and has these limits:

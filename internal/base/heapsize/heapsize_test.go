@@ -401,3 +401,11 @@ func BenchmarkReferenced(b *testing.B) {
 	benchmark(b, "JSON of 10000", g.document(10_000))
 	benchmark(b, "tree of 1000000", g.searchTree(1_000_000, nil))
 }
+
+func TestCounterDoesNotHideOtherFields(t *testing.T) {
+	type page struct {
+		hits atomic.Int64
+		body []byte
+	}
+	require.Greater(t, Referenced(&page{body: make([]byte, 4096)}), int64(4096))
+}

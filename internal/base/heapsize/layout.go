@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // A layout holds the facts about a type that a walker needs.
@@ -108,6 +109,8 @@ func isSynchronized(t reflect.Type) bool {
 	switch {
 	case t.Size() == 0:
 		return false // [0]sync.Mutex only makes go vet report copies
+	case t == reflect.TypeFor[atomic.Int64](), t == reflect.TypeFor[atomic.Uint64]():
+		return false // a counter, unlike a flag or a pointer, does not publish other fields
 	case t.PkgPath() == "sync", t.PkgPath() == "sync/atomic":
 		return true
 	case t.Kind() == reflect.Array:

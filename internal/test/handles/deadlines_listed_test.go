@@ -35,7 +35,7 @@ var exempt = map[string]string{
 		store.Store.SyncBackup store.Store.WaitDurable store.Store.Replicate store.Store.Promote`,
 	"returns a new store": `store.OpenBackend store.OpenBackup store.OpenContext store.OpenPast
 		store.OpenReadOnly`,
-	"its load is shared, and outlasts the context":    `cache.Cache.GetOrLoad cache.Cache.Refresh`,
+	"its load is shared, and outlasts the context":    `cache.Cache.GetOrLoad cache.Cache.GetManyOrLoad cache.Cache.Refresh`,
 	"the end of its context is how it is stopped":     `queue.Queue.Repeat queue.Queue.Run`,
 	"runs in a transaction, as in store.Store.Update": `queue.Tx.AddAfter queue.Tx.AddWith`,
 }
