@@ -137,7 +137,7 @@ func (c *core) subscribe(ctx context.Context, kinds []EventKind, end func(), sen
 	// A write that has not seen the subscriber must be visible before the caller reads the cache.
 	for i := range c.shards {
 		c.shards[i].mu.Lock()
-		c.shards[i].mu.Unlock() //nolint:gocritic,staticcheck // it waits for that write
+		c.shards[i].mu.Unlock() //nolint:staticcheck // it waits for that write
 	}
 }
 

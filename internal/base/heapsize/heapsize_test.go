@@ -407,5 +407,7 @@ func TestCounterDoesNotHideOtherFields(t *testing.T) {
 		hits atomic.Int64
 		body []byte
 	}
-	require.Greater(t, Referenced(&page{body: make([]byte, 4096)}), int64(4096))
+	p := &page{body: make([]byte, 4096)}
+	p.hits.Add(1)
+	require.Greater(t, Referenced(p), int64(4096))
 }
