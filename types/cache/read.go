@@ -11,8 +11,8 @@ import (
 // until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry does not
 // allocate. It takes no lock, unless the entry is being written or [Options].LRU is set. O(1).
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) {
-	// This is the fast path of lookup, for a fresh hit on the first candidate in the table. It repeats parts of hashKey,
-	// read and use, because each call makes the compiler save most registers.
+	// This is the fast path of lookup, for a miss or a fresh hit in the first group of the table. It repeats parts of
+	// hashKey, read and use, because each call makes the compiler save most registers.
 	core := &c.core
 	if itabOf(ctx) != backgroundItab && ctx.Err() != nil {
 		return v, false, core.checkRead(ctx)
@@ -29,7 +29,14 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) 
 	}
 
 	shard := core.shardFor(hash)
-	if h := shard.table.Load().groupFor(hash).firstCandidate(hash); h != nil {
+	g := shard.table.Load().groupFor(hash)
+	tags := g.tags.Load()
+	if candidates := matches(tags, tagOf(hash)); candidates == 0 {
+		if tags < overflowOne && !core.opts.hasLoader && !core.isClosed() {
+			core.countLookup(core.use(shard, hash, view{}))
+			return v, false, nil
+		}
+	} else if h := g.slots[firstSlot(candidates)].Load(); h != nil {
 		// This is the reader's protocol in entry.go. The key must be compared last.
 		e := entryOf[K, V](h)
 		before := h.loadState()

@@ -51,12 +51,6 @@ func (t *table) groupFor(hash uint64) *group {
 	return (*group)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(t.groups)), offset))
 }
 
-// firstCandidate returns the first entry of g that may have the given hash, or else any other entry, or nil.
-func (g *group) firstCandidate(hash uint64) *header {
-	const lastSlot = 1 << (8*slots - 1)
-	return g.slots[firstSlot(matches(g.tags.Load(), tagOf(hash))|lastSlot)].Load()
-}
-
 func tagOf(hash uint64) uint64 { return hash>>48&0x7f | 0x80 }
 
 // matches searches tags, the eight control bytes of a Swiss table group, for the byte tag. It returns a mask with
