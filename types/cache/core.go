@@ -33,10 +33,10 @@ import (
 // that names a Cache. Its exported methods implement cachehost.Cache and handles.Cache.
 type core struct {
 	hasher     hasher
-	shardAt    [maxShards]*shard // by the top bits of a hash
-	shards     []shard           // the length is a power of two
-	policies   []policy          // one, or one for each shard
-	lru        *lruList          // nil without Options.LRU
+	routes     [maxShards]route // by the top bits of a hash
+	shards     []shard          // the length is a power of two
+	policies   []policy         // one, or one for each shard
+	lru        *lruList         // nil without Options.LRU
 	lookups    lookups
 	clock      clocks.Millis
 	hostClosed *atomic.Bool
@@ -70,6 +70,12 @@ type core struct {
 	totals totals
 }
 
+// A route leads from a hash to its shard. It has a copy of the shard's table, which saves a hit one dependent load.
+type route struct {
+	table atomic.Pointer[table]
+	shard *shard
+}
+
 var alwaysSet atomic.Bool
 
 func init() { alwaysSet.Store(true) }
@@ -91,6 +97,7 @@ type typedOps interface {
 // shard holds a subset of the keys. It is padded to two cache lines: one that changes rarely, and one for each write.
 type shard struct {
 	table  atomic.Pointer[table]
+	index  int // in core.shards
 	policy *policy
 	mu     *sync.Mutex // serializes writers; it is ownLock, or the lock of policy
 
@@ -103,7 +110,6 @@ type shard struct {
 	removed     map[uint64]struct{} // see rememberRemoval
 	retryAt     map[*header]int64   // end of the back-off after a failed refresh, in Unix milliseconds
 	expirations int64
-	_           [8]byte
 
 	ownLock   sync.Mutex
 	count     int
@@ -151,7 +157,8 @@ func (c *core) init(opts settings, host *cachehost.Host) {
 	c.shards = make([]shard, shards)
 	for i := range c.shards {
 		s := &c.shards[i]
-		s.table.Store(emptyTable)
+		s.index = i
+		c.setTable(s, emptyTable)
 		s.policy = &c.policies[i%policies]
 		s.mu = &s.ownLock
 		if c.oneLock {
@@ -162,8 +169,8 @@ func (c *core) init(opts settings, host *cachehost.Host) {
 			s.hottest.Store(root)
 		}
 	}
-	for i := range c.shardAt {
-		c.shardAt[i] = &c.shards[i&(shards-1)]
+	for i := range c.routes {
+		c.routes[i].shard = &c.shards[i&(shards-1)]
 	}
 
 	c.opts = opts
@@ -186,8 +193,9 @@ func (c *core) init(opts settings, host *cachehost.Host) {
 // parts returns the largest power of two, from 1 to maxShards, that divides entries into parts of at least minSize.
 func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/minSize, maxShards)/2)) }
 
+func (c *core) routeFor(hash uint64) *route { return &c.routes[hash>>58] }
 func (c *core) shardIndex(hash uint64) int  { return int(hash>>58) & (len(c.shards) - 1) }
-func (c *core) shardFor(hash uint64) *shard { return c.shardAt[hash>>58] }
+func (c *core) shardFor(hash uint64) *shard { return c.routeFor(hash).shard }
 
 // lockWithPolicy locks s and its policy.
 func (c *core) lockWithPolicy(s *shard) {

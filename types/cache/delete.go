@@ -48,7 +48,9 @@ func (c *core) Clear() {
 		clear(shard.spares[:])
 		shard.removed = nil
 		shard.allRemoved = true
-		for e := range shard.table.Swap(emptyTable).all {
+		old := shard.table.Load()
+		c.setTable(shard, emptyTable)
+		for e := range old.all {
 			c.recordRemoval(&w, shard, EventDeleted, e)
 		}
 		shard.mu.Unlock()

@@ -52,11 +52,14 @@ func (h *hasher) hashString(s string) uint64 {
 	case n > maxShortString:
 		return maphash.String(h.seed, s)
 	case n > 16:
+		// The blocks are mixed in parallel. Each has another secret, so that their order matters.
+		var sum uint64
 		for i := 0; i < n-16; i += 16 {
-			last = mix(load64(p, i)^first, load64(p, i+8)^last)
+			sum += mix(load64(p, i)^first, load64(p, i+8)^last)
+			first += h.secrets[2]
 		}
-		first ^= load64(p, n-16)
-		last ^= load64(p, n-8)
+		sum += mix(load64(p, n-16)^first, load64(p, n-8)^last)
+		return mix(h.secrets[2]^uint64(n), sum)
 	case n >= 8:
 		first ^= load64(p, 0)
 		last ^= load64(p, n-8)

@@ -28,15 +28,16 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) 
 		hash = hashKey(&core.hasher, key)
 	}
 
-	shard := core.shardFor(hash)
-	g := shard.table.Load().groupFor(hash)
+	route := core.routeFor(hash)
+	shard := route.shard
+	g := route.table.Load().groupFor(hash)
 	tags := g.tags.Load()
 	if candidates := matches(tags, tagOf(hash)); candidates == 0 {
 		if tags < overflowOne && !core.opts.hasLoader && !core.isClosed() {
 			core.countLookup(core.use(shard, hash, view{}))
 			return v, false, nil
 		}
-	} else if h := g.slots[firstSlot(candidates)].Load(); h != nil {
+	} else if h := g.first(candidates); h != nil {
 		// This is the reader's protocol in entry.go. The key must be compared last.
 		e := entryOf[K, V](h)
 		before := h.loadState()

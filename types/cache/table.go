@@ -51,6 +51,12 @@ func (t *table) groupFor(hash uint64) *group {
 	return (*group)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(t.groups)), offset))
 }
 
+// first is g.slots[firstSlot(set)].Load in fewer steps.
+func (g *group) first(set uint64) *header {
+	offset := uintptr(bits.TrailingZeros64(set)-7) / (8 / unsafe.Sizeof(g.slots[0]))
+	return (*atomic.Pointer[header])(unsafe.Add(unsafe.Pointer(&g.slots), offset)).Load()
+}
+
 func tagOf(hash uint64) uint64 { return hash>>48&0x7f | 0x80 }
 
 // matches searches tags, the eight control bytes of a Swiss table group, for the byte tag. It returns a mask with
@@ -221,8 +227,16 @@ func (c *core) rehash(s *shard, groups int) *table {
 		at := t.add(e)
 		t.noteExpiry(at, c.expiresAt(e.view()))
 	}
-	s.table.Store(t)
+	c.setTable(s, t)
 	return t
+}
+
+// setTable makes t the table of s. The caller must hold the shard lock.
+func (c *core) setTable(s *shard, t *table) {
+	s.table.Store(t)
+	for i := s.index; i < len(c.routes); i += len(c.shards) {
+		c.routes[i].table.Store(t)
+	}
 }
 
 // shrinkTable replaces the table of s if it is too sparse. The caller must hold the shard lock.
