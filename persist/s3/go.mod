@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/residedb/reside v0.0.0-20270109011105-4ee777d4c42c
+	github.com/residedb/reside v0.0.0-20270109190624-9ef3b1a2651a
 	github.com/stretchr/testify v1.12.1
 	gopkg.in/ini.v1 v1.68.0
 )
