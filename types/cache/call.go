@@ -236,7 +236,8 @@ func (c *core) leave(l *call) {
 		return
 	}
 	if kept := c.watchdog.keepOrphan(l); !kept {
-		c.Log(slog.LevelWarn, "load canceled: too many loads have outlasted their callers; check the source, or lower LoadTimeout")
+		c.Log(slog.LevelWarn,
+			"load canceled: too many loads have outlasted their callers; check the source, or lower LoadTimeout")
 	}
 }
 
