@@ -31,8 +31,8 @@ import (
 //     also what rejects an entry that has been reused for another key.
 //   - A torn copy is harmless to the garbage collector, which looks at each pointer word by itself, and never at a
 //     length, a capacity or an interface's type word. Go never tears an aligned word, so each pointer is one that was
-//     stored. Its object is alive: the writer uses typed assignments, whose write barrier shades the overwritten pointer,
-//     as that of an atomic.Pointer does. The runtime also scans the vector registers through which a copy passes.
+//     stored. Its object is alive: the writer uses typed assignments, whose write barrier shades the overwritten
+//     pointer, as that of an atomic.Pointer does. The runtime also scans the vector registers that a copy passes through.
 //   - A valid copy was current at some moment of the read. A spare is busy from its eviction until it is in the table
 //     again, and any other entry that was removed never changes again.
 //
@@ -167,8 +167,8 @@ func (e *header) view() view { return view{e, e.loadState(), e.freshUntil} }
 // hasValue reports whether there is an entry, and it is not negative.
 func (v view) hasValue() bool { return v.entry != nil && v.state&absent == 0 }
 
-// storeRelease is like n.Store, except that later loads may overtake it. An atomic store would wait for all earlier cache
-// misses. The loads keep the compiler from moving other accesses across the store, and from eliminating it.
+// storeRelease is like n.Store, except that later loads may overtake it. An atomic store would wait for all earlier
+// cache misses. The loads keep the compiler from moving other accesses across the store, and from eliminating it.
 func storeRelease(n *atomic.Uint32, to uint32) {
 	if !seqlocks {
 		n.Store(to)

@@ -79,8 +79,8 @@ func (c *core) startLifetime() {
 	}
 }
 
-// register lists c in its store, and closes it when c.life ends, which may be at once. The function ref returns c, or nil
-// once that has been collected.
+// register lists c in its store, and closes it when c.life ends, which may be at once. The function ref returns c, or
+// nil once that has been collected.
 func (c *core) register(ref func() *core) {
 	// The store retains the functions below, so they must not refer to c or its lifetime.
 	host := c.host

@@ -111,8 +111,8 @@ func loadKey[K comparable, V any](
 }
 
 // claim returns the load that will provide key. That is a running load if the caller can share one. Otherwise claim
-// adds key to l, which the caller must then begin. If a fresh entry was stored since the caller's miss, claim freezes and
-// returns that entry instead. With force, claim accepts neither such an entry nor a running load.
+// adds key to l, which the caller must then begin. If a fresh entry was stored since the caller's miss, claim freezes
+// and returns that entry instead. With force, claim accepts neither such an entry nor a running load.
 //
 // A caller in a transaction shares no load with others. A loader that uses the store fails with store.ErrInTx for
 // that caller, which must not affect the others, and another caller's loader may be waiting for the transaction.
