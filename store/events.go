@@ -148,7 +148,7 @@ func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	ev, lost, ok := e.queue.Take()
 	replaced := ok && ev.Name == EventName(event.None)
 	if lost > 0 || replaced {
-		err = &GapError{lost}
+		err = &GapError{Lost: lost}
 	}
 	return ev, err, ok
 }
