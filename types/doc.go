@@ -39,9 +39,13 @@
 //
 // A write fails with [ErrEncode], and stores nothing, if the type has a part that the default encoding cannot store,
 // such as an unexported field. The tag msgpack:"-" omits a field. It is implied for fields without size, for the Mutex,
-// RWMutex, Once, WaitGroup, Cond and Pool of package sync, and for the bookkeeping of protocol buffers. Values in
-// interfaces are checked when they are written. Cyclic values, and pointers to a nil pointer, slice or map, fail too.
-// The encoding ignores json tags; see [Strict].
+// RWMutex, Once, WaitGroup, Cond and Pool of package sync, and for the bookkeeping of protocol buffers. The tag
+// reside:"exported" omits the unexported fields within a field, at any depth, and allows nil functions and channels
+// there. Values in interfaces are checked when they are written. Cyclic values, and pointers to a nil pointer, slice or
+// map, fail too. The encoding ignores json tags; see [Strict].
+//
+// A marshal method is ignored if it has no unmarshal method, or if a struct with other exported fields inherits it from
+// an embedded one, such as a time.Time.
 //
 // Some values are normalized:
 //
@@ -49,14 +53,16 @@
 //	a nil []byte     is returned empty, if it is the whole value
 //	error            keeps only its text
 //	in an interface  integers are returned as int64, or uint64 if they are too large, but keep their widths in a
-//	                 member; structs are returned as map[string]any, and slices as []any
+//	                 member; structs are returned as map[string]any, and slices as []any; a type with MarshalText is
+//	                 returned as that string, but is rejected in a member, as one with only MarshalBinary is anywhere
 //
 // A read fails with [ErrDecode] if the stored bytes are not a value of the handle's type, if a number does not fit, or
-// if a field of a struct seems to have been renamed: the value has data in a field that the type lacks, while a field
-// of the type without omitempty is absent; or it has none of the type's fields. A struct with the tag msgpack:",intern"
-// lacks that check. A call that returns several elements returns the decodable ones together with a [DecodeError] that
-// has the others, because it may have removed them all. An iterator yields the elements before the first undecodable
-// one, and then the error. The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
+// if a field of a struct seems to have been renamed; see "Changing a type" in the README. A struct with the tag
+// msgpack:",intern" lacks that check.
+//
+// A call that returns several elements returns the decodable ones together with a [DecodeError] that has the others,
+// because it may have removed them all. An iterator yields the elements before the first undecodable one, and then the
+// error. The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
 //
 // Members, and the fields of a hash, are compared by their encodings. Equal values, including maps, have equal
 // encodings, but times with different offsets do not. A call returns only members that it can find again. If they are in

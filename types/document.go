@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"encoding/json"
 	"math"
 	"reflect"
 	"strconv"
@@ -10,15 +11,20 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 	"github.com/residedb/reside/store"
 )
 
 // A Document is a handle for a JSON document, or for the values at a path in one. Unlike a [String] with the [JSON]
 // codec, it reads and changes a part of a document without encoding or logging the rest.
 //
-// T is the type of the values at the path, which are converted as by the JSON codec. Use [encoding/json.RawMessage] for their
+// T is the type of the values at the path, which are converted by encoding/json. Use [encoding/json.RawMessage] for their
 // text. If the path has several matches, a write changes all of them. The methods for TTLs apply to the whole key.
-// A number is stored as a 64-bit integer or a float64. A write returns [ErrEncode] if that would round an integer.
+//
+// A write returns [ErrEncode] if a part of the value would be lost, as an unexported field or invalid UTF-8 would. A
+// number is stored as a 64-bit integer or a float64, so that includes a number with more digits. In an interface, an
+// integer that a float64 would round is returned as an int64 or a uint64. A read returns [ErrDecode] if a field that has
+// no name in a json tag seems to have been renamed.
 //
 // A method takes time proportional to the size of the values that it reads or writes, and to the number of values
 // that the path visits. For a path of names and indexes, that number is the path's length.
@@ -114,13 +120,16 @@ func (d Document[T]) Append(ctx context.Context, more T) (length int64, err erro
 	return d.path.append(ctx, &d.raw, &more)
 }
 
-// Add adds delta to the numbers at the path, regardless of T. It returns the first sum, or [store.ErrJSONPath] if there
-// is no number. A stored integer stays an exact 64-bit integer if delta is a whole number of at most 2^53; other sums
-// are stored as floating-point numbers.
+// Add adds delta to the numbers at the path. It returns the first sum, or [store.ErrJSONPath] if there is no number. A
+// stored integer stays an exact 64-bit integer if delta is a whole number of at most 2^53; other sums are stored as
+// floating-point numbers.
+//
+// If T is an integer type, Add returns [store.ErrNotInteger] for any other delta, and [store.ErrOverflow] if a sum does
+// not fit T. On a remote store, that check of a type other than int64 can miss a concurrent write.
 //
 // Redis: JSON.NUMINCRBY
 func (d Document[T]) Add(ctx context.Context, delta float64) (sum float64, err error) {
-	return d.path.add(ctx, &d.raw, delta)
+	return d.path.addTo(ctx, &d.raw, reflect.TypeFor[T](), delta)
 }
 
 // Delete deletes the values at the path, and reports whether there were any. As in Redis, it deletes the key if the
@@ -153,7 +162,7 @@ func (p *documentPath) get(ctx context.Context, h *rawHandle, to any) (ok bool, 
 	if err != nil || !r.Exists || string(r.Text) == "[]" {
 		return false, err
 	}
-	if err := marshal.DecodeJSON(r.Text, to); err != nil {
+	if err := marshal.DecodeDocument(r.Text, to); err != nil {
 		return false, &valueError{kind: ErrDecode, key: h.name(), typ: reflect.TypeOf(to).Elem().Elem(), cause: err}
 	}
 	return true, nil
@@ -220,10 +229,39 @@ func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (leng
 	return n.Int(), err
 }
 
-func (p *documentPath) add(ctx context.Context, h *rawHandle, delta float64) (sum float64, err error) {
-	if math.IsNaN(delta) || math.IsInf(delta, 0) {
+// addTo is like add, but fails if the type t could not read a sum.
+func (p *documentPath) addTo(ctx context.Context, h *rawHandle, t reflect.Type, delta float64) (sum float64, err error) {
+	d := describeType(typeinfo.Indirect(t))
+	switch {
+	case math.IsNaN(delta) || math.IsInf(delta, 0):
 		return 0, command.WithKeys(store.ErrInfinite, h.key())
+	case d.format() != marshal.Int && d.format() != marshal.Uint:
+		return p.add(ctx, h, delta)
+	case delta != math.Trunc(delta) || math.Abs(delta) > 1<<53:
+		return 0, command.WithKeys(store.ErrNotInteger, h.key())
+	case d == int64Descriptor: // the command itself checks that range
+		return p.add(ctx, h, delta)
 	}
+
+	err = h.tgt.Atomically(ctx, h.key(), func(ctx context.Context, at *command.Target) error {
+		in := h.withTarget(at).raw
+		var matches []json.RawMessage
+		if _, err := p.get(ctx, &in, &matches); err != nil {
+			return err
+		}
+		for _, match := range matches {
+			old, isInteger := arg.ParseInt(match)
+			if isInteger && !d.integerRange().HasSum(old, int64(delta)) {
+				return command.WithKeys(store.ErrOverflow, in.key())
+			}
+		}
+		sum, err = p.add(ctx, &in, delta)
+		return err
+	})
+	return sum, err
+}
+
+func (p *documentPath) add(ctx context.Context, h *rawHandle, delta float64) (sum float64, err error) {
 	format := byte('f')
 	if math.Abs(delta) > 1<<53 {
 		format = 'e'

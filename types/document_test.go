@@ -68,6 +68,26 @@ func TestDocumentAddKeepsIntegers(t *testing.T) {
 	}
 }
 
+func TestDocumentAddLeavesIntegersReadable(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	require.NoError(t, types.NewDocument[any](s, "k").Set(ctx, []int{1, 250}))
+	for _, delta := range []float64{0.5, 1e19} {
+		_, err := types.NewDocumentPath[int](s, "k", "$[0]").Add(ctx, delta)
+		require.ErrorIs(t, err, store.ErrNotInteger)
+	}
+	all := types.NewDocumentPath[uint8](s, "k", "$[*]")
+	for _, delta := range []float64{-2, 6} {
+		_, err := all.Add(ctx, delta)
+		require.ErrorIs(t, err, store.ErrOverflow)
+	}
+	sum, err := all.Add(ctx, 5)
+	require.NoError(t, err)
+	require.EqualValues(t, 6, sum)
+	values, err := all.Values(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []uint8{6, 255}, values)
+}
+
 func TestDocumentRejectsIntegersThatItWouldRound(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t)

@@ -84,6 +84,8 @@ func (d descriptor) isSampled() bool {
 // mode returns the purpose of encoding a value that is not plain.
 func (d descriptor) mode() msgpack.Mode {
 	switch {
+	case d&lookupFlag != 0 && d.isMember():
+		return msgpack.MemberLookup
 	case d&lookupFlag != 0:
 		return msgpack.Lookup
 	case d&^memberFlag == strictDescriptor:

@@ -9,7 +9,7 @@ import "github.com/residedb/reside/internal/marshal"
 //
 // It follows the rules of encoding/json, except that it does not escape <, > and &. In particular, unexported
 // fields are omitted, invalid UTF-8 in a string becomes U+FFFD, and a number in an interface is decoded as a
-// float64.
+// float64. A [Document] rejects the values that these rules would change.
 type JSON[T any] struct{}
 
 // Append appends the JSON encoding of v to dst.

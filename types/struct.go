@@ -27,8 +27,8 @@ import (
 // The redis tags name the fields of the hash, and the methods take these names. Hash fields that T lacks are ignored,
 // and are never changed. Each field of T, also an unexported or embedded one, must have a name or the tag redis:"-",
 // because go-redis would silently skip it. Only locks and fields without size need no tag. Get, Set, SetFields, Add
-// and AddFloat return [ErrEncode] if a tag is missing, if two fields have the same name, if no field is stored, or if
-// a field has none of these types:
+// and AddFloat return [ErrEncode] if a tag is missing or has an option other than omitempty, if two fields have the
+// same name, if no field is stored, or if a field has none of these types:
 //
 //	string, []byte            verbatim
 //	bool                      1 or 0

@@ -24,7 +24,8 @@ import (
 //
 // With MessagePack or JSON, Update keeps the stored fields that T lacks, such as those of a later release of the
 // program, also in nested structs. An element of a slice keeps them only if it is unchanged, and no equal element was
-// changed or removed. Update erases a field that T omits with the tag "-".
+// changed or removed. Update erases a field that T omits with the tag "-". In JSON, a value that is not edited keeps its
+// bytes, such as the digits of a large integer in an interface.
 //
 // Redis: GET, SET with IFEQ and KEEPTTL
 func (s String[T]) Update(ctx context.Context, change func(v *T) error) error {
@@ -187,7 +188,7 @@ func (u *update) write(
 		return false, err
 	}
 	if l := u.codec.layout(t); l != nil {
-		value.data = l.KeepUnknown(value.data, u.old.buf, func(b []byte) ([]byte, error) { return recode(u.codec, b) })
+		value.data = l.KeepUnedited(value.data, u.old.buf, func(b []byte) ([]byte, error) { return recode(u.codec, b) })
 		if err := value.err(); err != nil { // the unknown fields have made it too long
 			return false, err
 		}

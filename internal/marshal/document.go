@@ -1,97 +1,254 @@
 package marshal
 
 import (
-	"bytes"
+	"encoding/json"
 	"encoding/json/jsontext"
-	"io"
+	jsonv2 "encoding/json/v2"
+	"errors"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
-// EncodeDocument returns the JSON encoding of the value that p points to, unless a document cannot hold it. A document
-// converts an integer of more than 64 bits to a float64.
-func EncodeDocument(p any) ([]byte, error) {
-	text, err := AppendJSON(nil, p)
-	if err != nil || !hasLongDigits(text) {
-		return text, err
+// This file converts the values of a JSON document. Unlike the JSON codec, it returns an error where data would be lost.
+
+// EncodeDocument returns the JSON encoding of the value that p points to, unless a document would not hold all of it.
+func EncodeDocument(p any) (text []byte, err error) {
+	defer msgpack.Recover(&err)
+	v := reflect.ValueOf(p).Elem()
+	t := typeinfo.JSON.Of(v.Type())
+	if err := msgpack.Store.Check(t); err != nil {
+		return nil, err
 	}
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	for {
-		token, err := d.ReadToken()
-		if err == io.EOF {
-			return text, nil
-		}
-		if err != nil {
-			return nil, explainJSON(err)
-		}
-		if token.Kind() == '0' && isRoundedInteger(token.String()) {
-			return nil, msgpack.Explain("a document would round an integer of more than 64 bits; store it as a string", nil)
-		}
+	text, err = jsonv2.Marshal(p, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.AllowInvalidUTF8(false))
+	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return nil, msgpack.Explain("a string is not valid UTF-8, or a marshal method has returned invalid JSON", err)
 	}
+	if err != nil {
+		return nil, explainJSON(err)
+	}
+
+	c := valueChecker{checksNumbers: hasLongNumber(text)}
+	if c.checksNumbers || t.Losses(typeinfo.Untyped).List != nil {
+		err = c.check(t, v) // Marshal has rejected cycles
+	}
+	return text, err
 }
 
-// SplitArray returns the elements of a result of EncodeDocument, which alias it. ok is false unless text is an array or
-// null.
-func SplitArray(text []byte) (elements [][]byte, ok bool) {
-	if !bytes.HasPrefix(text, []byte("[")) {
-		return nil, string(text) == "null"
+// A valueChecker finds the losses that the type of a value does not show.
+type valueChecker struct {
+	checksNumbers bool
+	isPartial     bool // the value is in a field with the tag reside:"exported"
+}
+
+func (c valueChecker) check(t *typeinfo.Type, v reflect.Value) error {
+	for v.Kind() == reflect.Pointer {
+		v = v.Elem()
 	}
-	each := func(visit func(element []byte)) error {
-		d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-		if _, err := d.ReadToken(); err != nil {
+	switch {
+	case !v.IsValid():
+		return nil
+	case v.Kind() == reflect.Interface:
+		return c.checkDynamic(v.Elem())
+	case t.Write != "" || t.Go == reflect.TypeFor[json.Number]():
+		return c.checkNumbers(t, v)
+	case t.Read != "":
+		t = t.ByKind()
+	}
+
+	for _, f := range t.Fields {
+		field, ok := f.In(addressable(v), false)
+		within := valueChecker{c.checksNumbers, c.isPartial || f.IsPartial}
+		if !ok {
+			continue
+		}
+		if err := within.check(f.Type, field); err != nil {
+			return msgpack.PrefixPath(f.Name, err)
+		}
+	}
+	if t.Elem == nil {
+		return nil
+	}
+	for _, element := range v.Seq2() {
+		if err := c.check(t.Elem, element); err != nil {
 			return err
 		}
-		for d.PeekKind() != ']' {
-			element, err := d.ReadValue()
-			if err != nil {
-				return err
-			}
-			end := int(d.InputOffset())
-			visit(text[end-len(element) : end])
-		}
+	}
+	return nil
+}
+
+func (c valueChecker) checkDynamic(v reflect.Value) error {
+	if !v.IsValid() || (v.Kind() <= reflect.Float64 && v.NumMethod() == 0) || v.Type() == reflect.TypeFor[string]() {
 		return nil
 	}
 
-	// The elements are counted first, because growing the list would allocate five times its size.
-	n := 0
-	if err := each(func([]byte) { n++ }); err != nil {
-		return nil, false
+	// The value is read back without its type, so it needs no unmarshal method.
+	t := typeinfo.JSON.Of(v.Type())
+	if !c.isPartial && (t.Write == "" || t.Read != "") {
+		if err := msgpack.Store.Check(t); err != nil {
+			return err
+		}
 	}
-	elements = make([][]byte, 0, n)
-	err := each(func(element []byte) { elements = append(elements, element) })
-	return elements, err == nil
+	return c.check(t, v)
 }
 
-// hasLongDigits reports whether text has a run of digits that may overflow an int64.
-func hasLongDigits(text []byte) bool {
-	const safeDigits = 18
-	digits := 0
+// checkNumbers checks the JSON that v chooses for itself.
+func (c valueChecker) checkNumbers(t *typeinfo.Type, v reflect.Value) error {
+	if !c.checksNumbers || t.Write == typeinfo.TextMethod {
+		return nil
+	}
+	text, err := json.Marshal(addressable(v).Addr().Interface())
+	if err == nil && hasScalar(text, func(s string) bool { return jsontext.Value(s).Kind() == '0' && !keepsNumber(s, t) }) {
+		return msgpack.Explain("a document would round a number with so many digits; store it as a string", nil)
+	}
+	return nil
+}
+
+// addressable returns v, or a copy of it that has an address.
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
+	}
+	copied := reflect.New(v.Type()).Elem()
+	copied.Set(v)
+	return copied
+}
+
+// Every decimal number with up to exactDigits digits is the text of a float64, and each float64 has a text with up to
+// floatDigits digits.
+const exactDigits, floatDigits = 15, 17
+
+// hasLongNumber reports whether text may have a number with more than exactDigits digits.
+func hasLongNumber(text []byte) bool {
+	length := 0
 	for _, c := range text {
-		if c < '0' || c > '9' {
-			digits = 0
-			continue
+		length++
+		if c != '.' && (c < '0' || c > '9') {
+			length = 0
 		}
-		digits++
-		if digits > safeDigits {
+		if length > exactDigits {
 			return true
 		}
 	}
 	return false
 }
 
-// isRoundedInteger reports whether the JSON number is an integer that is the text of no int64, uint64 or float64.
-func isRoundedInteger(number string) bool {
+// keepsNumber reports whether a value of the type t gets number back from a document. That holds integers of 64 bits,
+// and converts any other number to a float64, which it may return with an exponent.
+func keepsNumber(number string, t *typeinfo.Type) bool {
+	isRaw := t.Go == reflect.TypeFor[json.RawMessage]()
 	if strings.ContainsAny(number, ".eE") {
-		return false
+		return isFloatText(number) || (isRaw && len(significantDigits(number)) <= floatDigits)
 	}
-	if _, err := strconv.ParseInt(number, 10, 64); err == nil {
-		return false
+	readsExponent := isRaw || t.Go.Kind() != reflect.Struct // big.Int does not
+	return parseInteger(number) != nil || (readsExponent && isFloatText(number))
+}
+
+// isFloatText reports whether number has the digits of the shortest text of a float64.
+func isFloatText(number string) bool {
+	x, _ := strconv.ParseFloat(number, 64) // an overflow gives an infinity, which has other digits
+	return significantDigits(number) == significantDigits(strconv.FormatFloat(x, 'e', -1, 64))
+}
+
+func significantDigits(number string) string {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
+}
+
+// parseInteger returns number as an int64 or a uint64, or nil if it is neither.
+func parseInteger(number string) any {
+	if n, err := strconv.ParseInt(number, 10, 64); err == nil {
+		return n
 	}
-	if _, err := strconv.ParseUint(number, 10, 64); err == nil {
-		return false
+	if n, err := strconv.ParseUint(number, 10, 64); err == nil {
+		return n
 	}
-	x, _ := strconv.ParseFloat(number, 64) // an overflow gives an infinity
-	return strconv.FormatFloat(x, 'f', -1, 64) != number
+	return nil
+}
+
+// DecodeDocument decodes text into the zero value that p points to. It fails if a field seems to have been renamed.
+func DecodeDocument(text []byte, p any) (err error) {
+	defer msgpack.Recover(&err)
+	v := reflect.ValueOf(p).Elem()
+	t := typeinfo.JSON.Of(v.Type())
+	options := json.DefaultOptionsV1()
+	if t.Losses(typeinfo.Untyped).List != nil && hasLongNumber(text) {
+		options = jsonv2.JoinOptions(options, jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(decodeExactInteger)))
+	}
+
+	// Most documents have no unknown member, and need only one pass.
+	isChecked := slices.ContainsFunc(t.Parts, (*typeinfo.Type).ChecksNames)
+	err = jsonv2.Unmarshal(text, p, options, jsonv2.RejectUnknownMembers(isChecked))
+	if err != nil && isChecked {
+		v.SetZero()
+		if err = jsonv2.Unmarshal(text, p, options); err == nil {
+			return checkNames(t, text)
+		}
+	}
+	if err != nil {
+		return explainJSON(err)
+	}
+	return nil
+}
+
+// decodeExactInteger decodes a number into an interface: as a float64, unless that would round an integer.
+func decodeExactInteger(d *jsontext.Decoder, v *any) error {
+	if d.PeekKind() != '0' {
+		return errors.ErrUnsupported
+	}
+	value, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+	number := string(value)
+	if *v = parseInteger(number); *v == nil || isFloatText(number) {
+		*v, err = strconv.ParseFloat(number, 64)
+	}
+	return err
+}
+
+// checkNames returns an error if a struct within t has skipped its own data in decoding text.
+func checkNames(t *typeinfo.Type, text []byte) error {
+	if t.Names == nil && t.Elem == nil {
+		return nil
+	}
+	s := typeinfo.Stored{Decoded: make([]bool, len(t.All))}
+	for key, value := range SplitJSON(text) {
+		name, _ := UnquoteJSON(key) // a malformed name matches no field
+		var err error
+		switch f := t.Find(name); {
+		case t.Names == nil:
+			err = checkNames(t.Elem, value)
+		case f != nil:
+			s.Decoded[f.ID] = true
+			s.HasKnown = true
+			err = msgpack.PrefixPath(f.Name, checkNames(f.Type, value))
+		case t.IsOpen || t.Excludes(name):
+			s.HasKnown = true
+		case len(s.Unknown) < typeinfo.MaxUnknown:
+			s.Unknown = append(s.Unknown, typeinfo.UnknownField{Name: name, Value: value, Kind: unknownKinds[value[0]]})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return msgpack.UnknownFieldError(t.Compare(s, hasJSONData))
+}
+
+var unknownKinds = [256]reflect.Kind{'"': reflect.String, 't': reflect.Bool, 'f': reflect.Bool}
+
+var jsonZeros = []string{`null`, `false`, `0`, `0.0`, `""`, `"0001-01-01T00:00:00Z"`}
+
+// hasJSONData reports whether value, of a member whose type is unknown, may be other than zero. Only the type of f tells
+// a zero from a pointer to one.
+func hasJSONData(value []byte, f *typeinfo.Field) bool {
+	if hasScalar(value, func(s string) bool { return !slices.Contains(jsonZeros, s) }) {
+		return true
+	}
+	v := reflect.New(f.Go)
+	return json.Unmarshal(value, v.Interface()) == nil && !typeinfo.IsEmpty(v.Elem())
 }

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 var errNoField = msgpack.Explain("a stream entry must have at least one field", nil)
@@ -28,11 +30,13 @@ type Entry struct {
 
 // Encode appends the fields of the addressable value v to the empty entry e. mode is msgpack.Store or msgpack.Exact.
 func (l *Layout) Encode(e *Entry, v reflect.Value, mode msgpack.Mode) error {
-	if len(l.losses) > 0 {
-		return msgpack.LossError(l.losses)
+	if !l.text {
+		if err := mode.Check(l.described); err != nil {
+			return err
+		}
 	}
-	if mode == msgpack.Exact && len(l.exactLosses) > 0 {
-		return msgpack.LossError(l.exactLosses)
+	if l.writesWhole {
+		return msgpack.PrefixPath(ValueField, e.add(ValueField, v, l.whole, mode))
 	}
 	if l.element != 0 {
 		keys := v.MapKeys()
@@ -46,22 +50,29 @@ func (l *Layout) Encode(e *Entry, v reflect.Value, mode msgpack.Mode) error {
 				return err
 			}
 		}
-	}
-	for _, f := range l.fields[:l.written] {
-		field, ok := f.in(v, false)
-		if !ok {
-			continue
-		}
-		optional := f.omitEmpty || (l.text && f.path != nil && isIndirect(field))
-		if optional && field.IsZero() {
-			continue
-		}
-		if err := e.add(f.name, field, f.form, mode); err != nil {
-			return msgpack.PrefixPath(f.name, err)
-		}
+	} else if err := l.encodeStruct(e, v, mode); err != nil {
+		return err
 	}
 	if len(e.Pairs) == 0 {
 		return errNoField
+	}
+	return nil
+}
+
+func (l *Layout) encodeStruct(e *Entry, v reflect.Value, mode msgpack.Mode) error {
+	for i, f := range l.fields.Fields {
+		field, ok := f.In(v, false)
+		isOptional := f.OmitEmpty || (l.text && isIndirect(field))
+		if !ok || (isOptional && field.IsZero()) {
+			continue
+		}
+		fieldMode := mode
+		if f.IsPartial {
+			fieldMode = msgpack.Partial
+		}
+		if err := e.add(f.Name, field, l.forms[i], fieldMode); err != nil {
+			return msgpack.PrefixPath(f.Name, err)
+		}
 	}
 	return nil
 }
@@ -71,6 +82,10 @@ func (e *Entry) add(name string, v reflect.Value, form Format, mode msgpack.Mode
 	buf, err := appendField(e.Buf, v, form, mode)
 	if err != nil {
 		return err
+	}
+	if form == Msgpack && isDigit(buf[len(e.Buf):], v) { // a number of two bytes cannot be mistaken for text
+		const codeUint8 = 0xcc
+		buf = slices.Insert(buf, len(e.Buf), codeUint8)
 	}
 	return e.addAppended(name, buf)
 }
@@ -102,13 +117,18 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value, text *Strings) error {
 	if l.element != 0 {
 		return l.decodeMap(pairs, v, text)
 	}
+	if l.fields == nil || (l.whole != 0 && len(pairs) == 2 && l.fields.Names[ValueField] == nil && isWhole(pairs[0])) {
+		return l.decodeWhole(pairs, v, text)
+	}
+
+	all := l.fields.All
 	var few [32]bool
-	decoded := append(few[:0], make([]bool, len(l.fields))...)
+	decoded := append(few[:0], make([]bool, len(all))...)
 	unknown := 0
 	inOrder := true // the names so far are those of the first fields
 	for i := 0; i < len(pairs); i += 2 {
 		at := i / 2
-		inOrder = inOrder && at < len(l.fields) && l.fields[at].name == string(pairs[i])
+		inOrder = inOrder && at < len(all) && all[at].Name == string(pairs[i])
 		if !inOrder {
 			at = l.find(pairs[i], decoded)
 		}
@@ -116,21 +136,14 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value, text *Strings) error {
 			unknown++
 			continue
 		}
-		f := &l.fields[at]
-		field, _ := f.in(v, true)
-		if f.form < String { // the plain formats replace the whole value
-			field.SetZero()
-		}
-		if err := text.decodeField(pairs[i+1], field, f.form); err != nil {
-			return invalidField("field "+f.name, field.Type(), err)
-		}
-		if f.form == Float && isRounded(pairs[i+1], field) {
-			return invalidField("field "+f.name, field.Type(), errRounded)
+		field, _ := all[at].In(v, true)
+		if err := text.decodeNamed(all[at].Name, pairs[i+1], field, l.forms[at]); err != nil {
+			return err
 		}
 		decoded[at] = true
 	}
-	if unknown > 0 && !l.text && l.isStruct() {
-		return l.checkUnknown(pairs, v, decoded)
+	if unknown > 0 && !l.text {
+		return l.checkUnknown(pairs, decoded)
 	}
 	if unknown == len(pairs)/2 {
 		return ErrNoKnownField
@@ -138,13 +151,88 @@ func (l *Layout) Decode(pairs [][]byte, v reflect.Value, text *Strings) error {
 	return nil
 }
 
+func isWhole(name []byte) bool { return string(name) == ValueField }
+
+func (l *Layout) decodeWhole(pairs [][]byte, v reflect.Value, text *Strings) error {
+	for i := len(pairs) - 2; i >= 0; i -= 2 {
+		if isWhole(pairs[i]) {
+			return text.decodeNamed(ValueField, pairs[i+1], v, l.whole)
+		}
+	}
+	return ErrNoKnownField
+}
+
+// decodeNamed decodes b, the value of the field with the given name, into v.
+func (s *Strings) decodeNamed(name string, b []byte, v reflect.Value, form Format) error {
+	if form < String { // the plain formats replace the whole value
+		v.SetZero()
+	}
+	if err := s.decodeField(b, v, form); err != nil {
+		return invalidField("field "+name, v.Type(), err)
+	}
+	if form == Float && isRounded(b, v) {
+		return invalidField("field "+name, v.Type(), errRounded)
+	}
+	return nil
+}
+
+// checkUnknown returns an error if the struct has skipped fields of an entry that may belong to it.
+func (l *Layout) checkUnknown(pairs [][]byte, decoded []bool) error {
+	s := typeinfo.Stored{Decoded: decoded}
+	unknown := make([]typeinfo.UnknownField, 0, 4)
+	for i := 0; i < len(pairs) && len(unknown) < typeinfo.MaxUnknown; i += 2 {
+		if l.fields.Find(pairs[i]) != nil || l.fields.Excludes(pairs[i]) {
+			s.HasKnown = true
+			continue
+		}
+
+		// The text of a bool can also be that of a string, and a pointer to a bool has one byte too.
+		u := typeinfo.UnknownField{Name: pairs[i], Value: pairs[i+1]}
+		if len(u.Value) > 1 && !bytes.EqualFold(u.Value, []byte("true")) {
+			u.Kind = reflect.String
+		}
+		unknown = append(unknown, u)
+	}
+	s.Unknown = unknown
+	return msgpack.UnknownFieldError(l.fields.Compare(s, l.mayHaveData))
+}
+
+var zeroTime, _ = time.Time{}.MarshalBinary()
+
+// mayHaveData reports whether value, of a field whose type is unknown, may be other than zero. The text "0" is zero for
+// a number but not for a string, so the type of f decides such cases.
+func (l *Layout) mayHaveData(value []byte, f *typeinfo.Field) bool {
+	isZeroArray := len(bytes.Trim(value, "\x00")) == 0 // or an empty string
+	if !isZeroArray && string(value) != "0" && !bytes.Equal(value, zeroTime) && !msgpack.LooksZero(value) {
+		return true
+	}
+	v := reflect.New(f.Go).Elem()
+	return decodeField(bytes.Clone(value), v, l.forms[f.ID]) == nil && !typeinfo.IsEmpty(v)
+}
+
 // decodeField is like the function decodeField, but a string is allocated from s.
 func (s *Strings) decodeField(b []byte, v reflect.Value, form Format) error {
-	if form != String {
-		return decodeField(b, v, form)
+	if form == String {
+		v.SetString(s.clone(b))
+		return nil
 	}
-	v.SetString(s.clone(b))
-	return nil
+	if err := decodeField(b, v, form); err != nil || form != Msgpack || !isDigit(b, v) {
+		return err
+	}
+
+	// Earlier releases have written a digit for the numbers from 48 to 57 in these types. Any other has found text.
+	switch typeinfo.Indirect(v.Type()).Kind() {
+	case reflect.Int, reflect.Uint, reflect.Uintptr, reflect.Interface:
+		return nil
+	}
+	return errDigit
+}
+
+var errDigit = msgpack.Explain("the value is a number in text, not MessagePack; read it without a pointer", nil)
+
+// isDigit reports whether b, the MessagePack for v, is also the text of a number, and no method has chosen it.
+func isDigit(b []byte, v reflect.Value) bool {
+	return len(b) == 1 && '0' <= b[0] && b[0] <= '9' && !typeinfo.HasMethods(typeinfo.Indirect(v.Type()))
 }
 
 var errRounded = msgpack.Explain("the type has fewer digits than the stored number", nil)
@@ -182,8 +270,8 @@ func invalidField(subject string, t reflect.Type, cause error) error {
 // with that name, or else -1.
 func (l *Layout) find(name []byte, decoded []bool) int {
 	at := -1
-	for i := range l.fields {
-		if l.fields[i].name == string(name) {
+	for i, f := range l.fields.All {
+		if f.Name == string(name) {
 			at = i
 			if !decoded[i] {
 				break

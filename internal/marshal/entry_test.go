@@ -40,8 +40,8 @@ const (
 	textLayout    = true
 )
 
-// addressable returns an addressable copy of v.
-func addressable(v any) reflect.Value {
+// valueOf returns an addressable copy of v.
+func valueOf(v any) reflect.Value {
 	value := reflect.New(reflect.TypeOf(v)).Elem()
 	value.Set(reflect.ValueOf(v))
 	return value
@@ -51,7 +51,7 @@ func addressable(v any) reflect.Value {
 func encodedFields(t *testing.T, text bool, v any) fields {
 	t.Helper()
 	var e Entry
-	require.NoError(t, LayoutOf(reflect.TypeOf(v), text).Encode(&e, addressable(v), msgpack.Store))
+	require.NoError(t, LayoutOf(reflect.TypeOf(v), text).Encode(&e, valueOf(v), msgpack.Store))
 	all := fields{}
 	for pair := range slices.Chunk(e.Pairs, 2) {
 		all[string(pair[0])] = string(pair[1])
@@ -64,7 +64,7 @@ func storedFields(t *testing.T, text bool, v any) fields {
 	t.Helper()
 	layout := LayoutOf(reflect.TypeOf(v), text)
 	var e Entry
-	require.NoError(t, layout.Encode(&e, addressable(v), msgpack.Store))
+	require.NoError(t, layout.Encode(&e, valueOf(v), msgpack.Store))
 	got := reflect.New(reflect.TypeOf(v)).Elem()
 	require.NoError(t, layout.Decode(e.Pairs, got, new(Strings)))
 	require.Equal(t, v, got.Interface())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A Format identifies the encoding of a type's values.
@@ -33,14 +34,15 @@ const (
 // FormatOf returns the default format of t. Strings, bytes, numbers and bools use Redis's text forms, types with
 // encoding.BinaryMarshaler use that, and all others use MessagePack.
 func FormatOf(t reflect.Type) Format {
-	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) &&
-		reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]()) {
-		if t == reflect.TypeFor[time.Time]() {
-			return Time
-		}
-		return Binary
+	switch {
+	case !implements[encoding.BinaryMarshaler](t) || !typeinfo.Has[encoding.BinaryUnmarshaler](t):
+		return formatOfKind(t)
+	case t == reflect.TypeFor[time.Time]():
+		return Time
+	case t.Kind() == reflect.Struct && t.NumField() > 0 && typeinfo.Msgpack.Of(t).IsInherited:
+		return Msgpack
 	}
-	return formatOfKind(t)
+	return Binary
 }
 
 // formatOfKind returns the format of t if its methods are ignored.
@@ -60,17 +62,6 @@ func formatOfKind(t reflect.Type) Format {
 		return Float
 	}
 	return Msgpack
-}
-
-// Losses returns the parts of t that its default format cannot store. The arguments are as for [msgpack.Losses].
-func Losses(t reflect.Type, field string, interfaces bool) []msgpack.Loss {
-	switch FormatOf(t) {
-	case Msgpack:
-		return msgpack.Losses(t, field, interfaces)
-	case Binary:
-		return msgpack.BinaryLosses(t, field)
-	}
-	return nil
 }
 
 // appendField appends the encoding of v in the given format to dst.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A HashLayout maps a struct to the fields of a hash by its redis tags, as go-redis does. It is immutable.
@@ -39,29 +40,21 @@ func newHashLayout(t reflect.Type) (*HashLayout, error) {
 	if t.Kind() != reflect.Struct {
 		return nil, explainf("the type is not a struct")
 	}
-	l := &HashLayout{byName: map[string]*HashField{}}
-	for m := range t.Fields() {
-		tag := m.Tag.Get("redis")
-		isStateless := tag == "" && !msgpack.HasData(m)
-		if tag == "-" || isStateless {
-			continue
-		}
-		f, err := newHashField(m, tag)
-		if err != nil {
-			return nil, explainf(`the field %s %v, or omit it with the tag redis:"-"`, m.Name, err)
-		}
-		l.fields = append(l.fields, f)
+	described := typeinfo.Hash.Of(t)
+	if err := msgpack.Store.Check(described); err != nil {
+		return nil, err
 	}
-	if len(l.fields) == 0 {
+	if len(described.Fields) == 0 {
 		return nil, explainf("the struct has no field with a name in a redis tag")
 	}
-	for i := range l.fields {
-		f := &l.fields[i]
-		if other := l.byName[f.name]; other != nil {
-			return nil, explainf("the fields %s and %s are both named %q",
-				t.Field(other.index).Name, t.Field(f.index).Name, f.name)
+	l := &HashLayout{make([]HashField, len(described.Fields)), map[string]*HashField{}}
+	for i, field := range described.Fields {
+		f, err := newHashField(field)
+		if err != nil {
+			return nil, explainf(`the field %s %v, or omit it with the tag redis:"-"`, t.Field(field.Index[0]).Name, err)
 		}
-		l.byName[f.name] = f
+		l.fields[i] = f
+		l.byName[f.name] = &l.fields[i]
 	}
 	return l, nil
 }

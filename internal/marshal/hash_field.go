@@ -3,16 +3,14 @@ package marshal
 import (
 	"bytes"
 	"encoding"
-	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // This file encodes one field of a hash. It follows go-redis v9: proto.Writer.WriteArg for writing, and package hscan
@@ -32,29 +30,18 @@ type scanner interface{ ScanRedis(string) error }
 
 func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
 
-// newHashField returns the HashField for m, which has the given redis tag. The error continues a sentence whose subject
-// is the field.
-func newHashField(m reflect.StructField, tag string) (HashField, error) {
-	name, options, _ := strings.Cut(tag, ",")
-	switch {
-	case name == "" && m.Anonymous:
-		return HashField{}, errors.New("is embedded, so go-redis would skip it; declare its fields in the struct itself")
-	case !m.IsExported():
-		return HashField{}, errors.New("is unexported, so go-redis would skip it; export it")
-	case name == "":
-		return HashField{}, errors.New("has no name in a redis tag, so go-redis would skip it; add one")
-	}
-	f := HashField{name: name, index: m.Index[0], typ: m.Type}
-	f.omitEmpty = slices.Contains(strings.Split(options, ","), "omitempty")
+// newHashField returns the HashField for m. The error continues a sentence whose subject is the field.
+func newHashField(m *typeinfo.Field) (HashField, error) {
+	f := HashField{name: m.Name, index: m.Index[0], typ: m.Go, omitEmpty: m.OmitEmpty}
 	if f.typ.Kind() == reflect.Pointer {
 		f.typ = f.typ.Elem()
 	}
-	if !isWritable(m.Type, f.typ) {
-		return f, fmt.Errorf("has the type %s, which go-redis cannot write; implement encoding.BinaryMarshaler", m.Type)
+	if !isWritable(m.Go, f.typ) {
+		return f, fmt.Errorf("has the type %s, which go-redis cannot write; implement encoding.BinaryMarshaler", m.Go)
 	}
 	f.form = hashFormatOf(f.typ)
 	if f.form == Msgpack {
-		return f, fmt.Errorf("has the type %s, which go-redis cannot read; implement encoding.BinaryUnmarshaler", m.Type)
+		return f, fmt.Errorf("has the type %s, which go-redis cannot read; implement encoding.BinaryUnmarshaler", m.Go)
 	}
 	return f, nil
 }
@@ -248,6 +235,10 @@ func decodeBinaryForm(b []byte, v reflect.Value) bool {
 	if isIP(v.Type()) {
 		v.SetBytes(bytes.Clone(b))
 		return len(b) == 4 || len(b) == 16
+	}
+	if typeinfo.IsUUID(v.Type()) {
+		copy(v.Bytes(), b)
+		return len(b) == v.Len()
 	}
 	v.SetZero()
 	p, ok := reflect.TypeAssert[encoding.BinaryUnmarshaler](v.Addr())

@@ -35,18 +35,21 @@ func TestHashLayoutRejectsTypes(t *testing.T) {
 	reject(reflect.TypeFor[*visitor](), "not a struct")
 	reject(reflect.TypeFor[struct{}](), "no field")
 	reject(reflect.TypeFor[struct{ Age int }](),
-		`the field Age has no name in a redis tag, so go-redis would skip it; add one, or omit it with the tag redis:"-"`)
+		`the field Age has no name in a redis tag, so go-redis would skip it; omit such a field with the tag redis:"-"`)
 	reject(reflect.TypeFor[struct {
 		Age int `redis:",omitempty"`
 	}](), "Age has no name")
 	reject(reflect.TypeFor[struct {
 		age int `redis:"age"`
-	}](), "age is unexported")
+	}](), "age would be lost because it is unexported")
 	reject(reflect.TypeFor[struct{ visitor }](), "visitor is embedded")
+	reject(reflect.TypeFor[struct {
+		Gold int `redis:"gold,alias:coins"`
+	}](), "Gold has an option other than omitempty")
 	reject(reflect.TypeFor[struct {
 		A int `redis:"f"`
 		B int `redis:"f,omitempty"`
-	}](), `A and B are both named "f"`)
+	}](), "two fields with the encoded name f")
 	reject(withField(reflect.TypeFor[writeOnly]()), "cannot read")
 	reject(withField(reflect.TypeFor[interface{ MarshalBinary() ([]byte, error) }]()), "cannot read")
 	for _, p := range []any{

@@ -3,8 +3,11 @@ package marshal
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"iter"
+	"sync"
 
 	"github.com/residedb/reside/internal/msgpack"
 )
@@ -50,4 +53,92 @@ func explainJSON(err error) error {
 		why = "JSON does not support NaN, infinities or cyclic values"
 	}
 	return msgpack.Explain(why, err)
+}
+
+// A splitter reads JSON from memory.
+type splitter struct {
+	decoder jsontext.Decoder
+	source  bytes.Buffer
+}
+
+var splitters = sync.Pool{New: func() any { return new(splitter) }}
+
+// SplitJSON returns an iterator over the quoted names and the values of an object, or over the elements of an array,
+// whose names are nil. They alias container. It yields nothing for any other value, and stops at malformed input.
+func SplitJSON(container []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) { splitJSON(container, yield) }
+}
+
+func splitJSON(container []byte, yield func(name, value []byte) bool) {
+	s := splitters.Get().(*splitter)
+	d := &s.decoder
+	s.source = *bytes.NewBuffer(container)
+	d.Reset(&s.source, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	defer func() {
+		s.source = bytes.Buffer{} // the pool must not retain the input
+		d.Reset(&s.source)
+		splitters.Put(s)
+	}()
+
+	start, _ := d.ReadToken()
+	kind := start.Kind()
+	var name []byte
+	for (kind == '{' || kind == '[') && d.PeekKind() != '}' && d.PeekKind() != ']' {
+		value, err := d.ReadValue()
+		if err != nil {
+			return
+		}
+		end := int(d.InputOffset())
+		value = container[end-len(value) : end]
+		if kind == '{' && name == nil {
+			name = value
+			continue
+		}
+		if !yield(name, value) {
+			return
+		}
+		name = nil
+	}
+}
+
+// UnquoteJSON returns the text of a JSON string, which may alias it, or nil for nil. It fails for an invalid escape.
+func UnquoteJSON(value []byte) ([]byte, error) {
+	switch {
+	case value == nil:
+		return nil, nil
+	case bytes.IndexByte(value, '\\') < 0:
+		return value[1 : len(value)-1], nil
+	}
+	return jsontext.AppendUnquote(nil, value)
+}
+
+// hasScalar reports whether value is or contains a scalar for which match is true.
+func hasScalar(value []byte, match func(scalar string) bool) bool {
+	if value[0] != '{' && value[0] != '[' {
+		return match(string(value))
+	}
+	for _, part := range SplitJSON(value) {
+		if hasScalar(part, match) {
+			return true
+		}
+	}
+	return false
+}
+
+// SplitArray returns the elements of valid JSON, which alias it. ok is false unless text is an array or null.
+func SplitArray(text []byte) (elements [][]byte, ok bool) {
+	if !bytes.HasPrefix(text, []byte("[")) {
+		return nil, string(text) == "null"
+	}
+
+	// The elements are counted first, because growing the list would allocate five times its size.
+	n := 0
+	for range SplitJSON(text) {
+		n++
+	}
+	elements = make([][]byte, 0, n)
+	for _, element := range SplitJSON(text) {
+		elements = append(elements, element)
+	}
+	return elements, true
 }

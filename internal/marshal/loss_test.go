@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,7 +33,7 @@ type message struct {
 
 func encodeEntry(v any) ([][]byte, error) {
 	var e Entry
-	err := LayoutOf(reflect.TypeOf(v), false).Encode(&e, addressable(v), msgpack.Store)
+	err := LayoutOf(reflect.TypeOf(v), false).Encode(&e, valueOf(v), msgpack.Store)
 	return e.Pairs, err
 }
 
@@ -43,7 +42,7 @@ func requireRejected(t *testing.T, v any, field string) {
 	t.Helper()
 	_, valueErr := Append(nil, v)
 	_, entryErr := encodeEntry(v)
-	for _, part := range []string{"the field " + field + " ", `msgpack:"-"`, "codec"} {
+	for _, part := range []string{"the field " + field + " ", `msgpack:"-"`, `reside:"exported"`} {
 		require.ErrorContains(t, valueErr, part, "%T", v)
 		require.ErrorContains(t, entryErr, part, "%T", v)
 	}
@@ -75,10 +74,6 @@ func TestTypeWithLostPartIsRejectedEvenIfZero(t *testing.T) {
 		sync.Mutex
 		n int
 	}
-	type stamp struct {
-		time.Time
-		zone string
-	}
 	requireRejected(t, purse{}, "cents")
 	requireRejected(t, []*purse{}, "cents")
 	requireRejected(t, struct{ ByID map[int][]purse }{}, "ByID[][].cents")
@@ -92,9 +87,8 @@ func TestTypeWithLostPartIsRejectedEvenIfZero(t *testing.T) {
 }
 
 func TestValueInInterfaceIsCheckedWhenWritten(t *testing.T) {
-	type event struct{ Payload any }
-	requireRejected(t, event{[]any{purse{}}}, "cents")
-	requireStoredWhole(t, event{map[string]any{"n": int64(1)}})
+	requireRejected(t, withOld[any]{1, []any{purse{}}}, "cents")
+	requireStoredWhole(t, withOld[any]{1, map[string]any{"n": int64(1)}})
 }
 
 //nolint:unused // the test is about these fields

@@ -62,7 +62,7 @@ func Decode(b []byte, v reflect.Value) error {
 func DecodeFields(pairs [][]byte, v reflect.Value) error {
 	l := LayoutOf(v.Type(), false)
 	switch {
-	case l.element == 0 && (!l.isStruct() || len(l.fields) == 0):
+	case l.element == 0 && (l.fields == nil || len(l.fields.All) == 0):
 		return ErrDecode
 	case l.element == 0 && len(pairs) == 0: // the reply of HGETALL for a missing key
 		return nil

@@ -90,7 +90,7 @@ func TestExactMode(t *testing.T) {
 			want, err := Append(nil, c.value)
 			require.NoError(t, err)
 			have, valueErr := appendAny(nil, c.value, msgpack.Exact)
-			v := addressable(c.value)
+			v := valueOf(c.value)
 			entryErr := LayoutOf(v.Type(), false).Encode(new(Entry), v, msgpack.Exact)
 			if c.wantErr == "" {
 				require.NoError(t, valueErr)

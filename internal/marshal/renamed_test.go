@@ -66,6 +66,46 @@ func TestRenamedFieldFailsTheRead(t *testing.T) {
 	requireReadFails[withOld[[]New]](t, withOld[[]Old]{1, []Old{{1, 0}, {1, 2}}}, "field Old", "field New")
 }
 
+func TestOptionalFieldWithSimilarNameFailsTheRead(t *testing.T) {
+	type session struct {
+		Name   string
+		UserID int `msgpack:",omitempty"`
+		Role   string
+	}
+	requireReadFails[session](t, struct {
+		Name, Role string
+		UserID     int `msgpack:"user_id"`
+	}{UserID: 7}, "field user_id", "field UserID")
+	requireReads[session](t, struct {
+		Name, Role string
+		UserId     int
+	}{})
+	requireReads[session](t, struct {
+		Name, Role     string
+		UserId, UserID int
+	}{UserId: 7, UserID: 8})
+}
+
+func TestBoolIsNoRenamedText(t *testing.T) {
+	requireReads[withNew[bool]](t, withOld[string]{1, "555"})
+	requireReads[withNew[*bool]](t, withOld[string]{1, "555"})
+	requireReadFails[withNew[bool]](t, withOld[bool]{1, true})
+	requireReadFails[struct {
+		ID  int
+		OLD bool
+	}](t, withOld[string]{1, "yes"})
+	requireReadFails[struct {
+		ID       int
+		Verified bool
+		New      string
+	}](t, withOld[string]{1, "555"}, "its field New is")
+
+	// In an entry, a bool is the text "1", which can also be a renamed string.
+	_, errs := readBack(t, withOld[bool]{1, true}, reflect.TypeFor[withNew[string]]())
+	require.NoError(t, errs[0])
+	require.ErrorContains(t, errs[1], "field Old")
+}
+
 func TestUnrelatedValueFailsTheRead(t *testing.T) {
 	type order struct {
 		Total int `msgpack:",omitempty"`

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // maxIndirections limits the pointers and interfaces that lead to a text value, because they can form a cycle.
@@ -18,8 +19,7 @@ var (
 
 // marshalsText reports whether t converts itself to and from text.
 func marshalsText(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	return typeinfo.Has[encoding.TextMarshaler](t) && typeinfo.Has[encoding.TextUnmarshaler](t)
 }
 
 func isIndirect(v reflect.Value) bool {
@@ -47,8 +47,7 @@ func AppendText(dst []byte, v reflect.Value) (_ []byte, err error) {
 	if !ownText {
 		return AppendJSON(dst, p.Interface())
 	}
-	b, err := msgpack.Text(p.Interface().(encoding.TextMarshaler))
-	return append(dst, b...), err
+	return msgpack.AppendText(dst, p.Elem(), msgpack.Store)
 }
 
 // DecodeText decodes b into v, which must be zero. It does not retain b.

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // coder encodes and decodes the values of one type. The values must be addressable and settable, and zero before
@@ -16,62 +18,67 @@ type coder interface {
 // lazyCoder is a placeholder for a coder that is still being built. It makes recursive types possible.
 type lazyCoder struct{ coder }
 
+// A coderKey identifies a coder. The Go type can be a pointer to the described one.
+type coderKey struct {
+	typ       reflect.Type
+	described *typeinfo.Type
+}
+
 // coderFor returns the cached coder for t, building it on first use.
-func (k *state) coderFor(t reflect.Type) coder {
-	if c := k.known[t]; c != nil {
+func (k *state) coderFor(t reflect.Type, described *typeinfo.Type) coder {
+	key := coderKey{t, described}
+	if c := k.known[key]; c != nil {
 		return c
 	}
 	l := new(lazyCoder)
-	k.known[t] = l
-	l.coder = k.newCoder(t)
-	k.known[t] = l.coder
+	k.known[key] = l
+	l.coder = k.newCoder(t, described)
+	k.known[key] = l.coder
 	return l.coder
 }
 
-// newCoder builds the coder for t. As in vmihailenco/msgpack, marshaling methods take precedence over the type's
-// kind.
-func (k *state) newCoder(t reflect.Type) coder {
+func (k *state) newCoder(t reflect.Type, described *typeinfo.Type) coder {
 	switch {
 	case t.Kind() == reflect.Interface:
 		return &interfaceCoder{t}
 	case t.Kind() == reflect.Pointer:
-		return &pointer{t, k.coderFor(t.Elem())}
+		return &pointer{t, k.coderFor(t.Elem(), described)}
 	case t == reflect.TypeFor[time.Time]():
 		return timeCoder{}
+	case described.Method() != "":
+		return k.byMethods(described)
+	case described.IsInherited:
+		return &inherited{k.byKind(described), k.byMethod(described, described.Unused), described}
 	}
-	if c := k.byMethods(t); c != nil {
+	if c := k.common(described); c != nil {
 		return c
 	}
-	if c := k.common(t); c != nil {
-		return c
-	}
-	return k.byKind(t)
+	return k.byKind(described)
 }
 
-func (k *state) byKind(typ reflect.Type) coder {
+func (k *state) byKind(t *typeinfo.Type) coder {
+	typ := t.Go
 	switch kind := typ.Kind(); {
 	case kind == reflect.Bool:
-		return boolean{typ}
-	case reflect.Int <= kind && kind <= reflect.Int64:
-		return signedNumber{typ}
-	case reflect.Uint <= kind && kind <= reflect.Uintptr:
-		return unsignedNumber{typ}
+		return boolean{scalar{typ}}
+	case reflect.Int <= kind && kind <= reflect.Uintptr:
+		return integer{scalar{typ}}
 	case kind == reflect.Float32 || kind == reflect.Float64:
-		return float{typ}
+		return float{scalar{typ}}
 	case kind == reflect.String:
-		return str{typ}
+		return str{scalar{typ}}
 	case kind == reflect.Slice && typ.Elem().Kind() == reflect.Uint8:
 		return byteSlice{typ}
 	case kind == reflect.Array && typ.Elem().Kind() == reflect.Uint8:
 		return byteArray{typ}
 	case kind == reflect.Slice:
-		return k.slice(typ)
+		return k.slice(t)
 	case kind == reflect.Array:
-		return &array{typ, k.coderFor(typ.Elem())}
+		return &array{typ, k.coderFor(typ.Elem(), t.Elem)}
 	case kind == reflect.Map:
-		return k.table(typ)
+		return k.table(t)
 	case kind == reflect.Struct:
-		return k.structCoder(typ)
+		return k.structCoder(t)
 	}
 	return &libraryCoder{typ: typ} // the program may have registered the type with the library
 }

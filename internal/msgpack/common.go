@@ -3,6 +3,8 @@ package msgpack
 import (
 	"reflect"
 	"slices"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // Most documents consist of slices and maps of string or any. This file encodes and decodes those without
@@ -24,8 +26,8 @@ type commonList[V any] struct {
 
 // common returns the reflection-free coder for t if t is []string, []any, map[string]string or map[string]any, and
 // nil otherwise.
-func (k *state) common(t reflect.Type) coder {
-	switch t {
+func (k *state) common(t *typeinfo.Type) coder {
+	switch t.Go {
 	case reflect.TypeFor[map[string]any]():
 		return &commonDict[any]{k.table(t), (*writer).any, (*reader).any}
 	case reflect.TypeFor[map[string]string]():
@@ -103,15 +105,10 @@ func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 		return err
 	}
 	m := make(map[string]V, h.bits)
-	var lastKey []byte
 	for range h.bits {
-		from := r.at
 		name, err := r.string()
 		if err != nil {
 			return err
-		}
-		if r.tracksForm {
-			lastKey = r.expectAfter(lastKey, from)
 		}
 		if m[name], err = c.read(r); err != nil {
 			return err

@@ -27,13 +27,13 @@ type fastField struct {
 // newFastField returns the encoded name, offset and kind of field f of structType.
 func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
-	w.text(f.name)
-	s := fastField{key: string(w.buf), omit: f.omit}
+	w.text(f.Name)
+	s := fastField{key: string(w.buf), omit: f.OmitEmpty}
 	copy(s.shortKey[:], s.key)
 	if len(s.key) <= 8 {
 		s.keyMask = math.MaxUint64 >> (64 - 8*len(s.key))
 	}
-	for _, i := range f.path {
+	for _, i := range f.Index {
 		if structType.Kind() != reflect.Struct { // an embedded pointer
 			return s
 		}
@@ -41,9 +41,9 @@ func newFastField(f *field, structType reflect.Type) fastField {
 		structType = structType.Field(i).Type
 	}
 	switch f.coder.(type) {
-	case boolean, signedNumber, unsignedNumber, float, str, timeCoder:
+	case boolean, integer, float, str, timeCoder:
 		s.kind = structType.Kind()
-		s.isPlain = !f.omit || !f.decidesEmpty || s.kind == reflect.Struct
+		s.isPlain = !f.OmitEmpty || !f.decidesEmpty || s.kind == reflect.Struct
 	}
 	return s
 }

@@ -45,7 +45,7 @@ type (
 // decodeWithoutFastPath decodes b using only the general coders.
 func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	k := statePool.New().(*state)
-	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
+	c := k.rootFor(reflect.TypeFor[scalars]()).coder.(*record)
 	for i := range c.fastFields {
 		c.fastFields[i].kind = reflect.Invalid
 	}
@@ -155,7 +155,7 @@ func TestFalseLengthsDoNotAllocate(t *testing.T) {
 			for range 5 {
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				err := k.reader.read(b, k.coderFor(v.Type()), v)
+				err := k.reader.read(b, k.rootFor(v.Type()).coder, v)
 				runtime.ReadMemStats(&after)
 				require.Error(t, err)
 				k.reader.reset()
@@ -168,7 +168,7 @@ func TestFalseLengthsDoNotAllocate(t *testing.T) {
 
 func TestFastPathEncodesLikeCoders(t *testing.T) {
 	k := statePool.New().(*state)
-	general := k.coderFor(reflect.TypeFor[scalars]()).(*record)
+	general := k.rootFor(reflect.TypeFor[scalars]()).coder.(*record)
 	for i := range general.fastFields {
 		general.fastFields[i].isPlain = false
 	}
@@ -176,7 +176,7 @@ func TestFastPathEncodesLikeCoders(t *testing.T) {
 	for _, b := range someScalars(t, 200) {
 		v, err := Value[scalars](b)
 		require.NoError(t, err)
-		want, err := k.writer.append(nil, newRoot(general, general.typ), reflect.ValueOf(&v).Elem(), Store)
+		want, err := k.writer.append(nil, &root{coder: general, typ: general.Type}, reflect.ValueOf(&v).Elem(), Store)
 		require.NoError(t, err)
 		got, err := AppendValue(nil, v, Store)
 		require.NoError(t, err)

@@ -1,7 +1,5 @@
 package msgpack
 
-import "math"
-
 // kind is the type of a MessagePack value.
 type kind uint8
 
@@ -153,10 +151,6 @@ func (r *reader) form(c byte) (head head, err error) {
 	case signed:
 		unused := 64 - 8*f.width
 		head.bits = uint64(int64(head.bits<<unused) >> unused)
-	case text, octets, list, dict:
-		if r.tracksForm && !isShortestHeader(head, f.width) {
-			r.irregular = true
-		}
 	case extension:
 		if f.width == 0 {
 			head.bits = 1 << (c - codeFixedExt1)
@@ -168,19 +162,6 @@ func (r *reader) form(c byte) (head head, err error) {
 		r.at++
 	}
 	return head, nil
-}
-
-// isShortestHeader reports whether the length of h, which takes width bytes, fits no shorter form.
-func isShortestHeader(h head, width int) bool {
-	switch {
-	case width == 4:
-		return h.bits > math.MaxUint16
-	case h.kind == list || h.kind == dict:
-		return h.bits >= 16
-	case width == 2:
-		return h.bits > math.MaxUint8
-	}
-	return h.kind == octets || h.bits >= 32
 }
 
 // checkLength returns an error if the length declared in the header h exceeds the remaining input. It also keeps a

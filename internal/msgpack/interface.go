@@ -29,7 +29,8 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 		return err
 	}
 	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != extension {
-		return typeError(c.typ, "is an interface with methods, so the type of its value would be lost; "+fieldRemedies)
+		return typeError(c.typ, "is an interface with methods, so the type of its value would be lost; "+
+			`omit such a field with the tag msgpack:"-", or use a codec that stores the type`)
 	}
 	return nil
 }
@@ -78,7 +79,11 @@ func (w *writer) dynamic(value any) error {
 	v := reflect.New(reflect.TypeOf(value)).Elem() // coders need an addressable value
 	v.Set(reflect.ValueOf(value))
 	root := w.kit.rootFor(v.Type())
-	if err := root.check(w.kit, w.mode.forInterfaces()); err != nil {
+	mode := w.mode
+	if mode == Accepted { // the program cannot have named the losses of this type
+		mode = Store
+	}
+	if err := root.check(mode); err != nil && w.checksLosses() {
 		return err
 	}
 	from := len(w.buf)
@@ -136,9 +141,7 @@ func (r *reader) any() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !r.keepsWidth {
-		r.irregular = true
-	} else if head.kind == signed || head.kind == unsigned {
+	if r.keepsWidth && (head.kind == signed || head.kind == unsigned) {
 		return integerOfWidth(head, r.buf[from:r.at]), nil
 	}
 	switch head.kind {
@@ -169,16 +172,17 @@ func (r *reader) any() (any, error) {
 	return nil, nil
 }
 
-// isInt reports whether h is an integer that fits an int.
-func isInt(h head) bool {
+// isInt reports whether b, which has been read as h, is the encoding of an int.
+func isInt(h head, b []byte) bool {
 	n := int64(h.bits)
-	return int64(int(n)) == n && (h.kind == signed || (h.kind == unsigned && n >= 0))
+	fits := int64(int(n)) == n && (h.kind == signed || (h.kind == unsigned && n >= 0))
+	return fits && bytes.Equal(b, appendSigned(make([]byte, 0, 9), n))
 }
 
 // integerOfWidth returns the integer b, which has been read as h, in a type that is encoded as b.
 func integerOfWidth(h head, b []byte) any {
 	n := int64(h.bits)
-	if isInt(h) && b[0] != codeInt8+3 && isFormOf(reflect.Int, h, b) {
+	if isInt(h, b) && b[0] != codeInt8+3 {
 		return int(n)
 	}
 	switch b[0] {

@@ -128,11 +128,7 @@ func AppendItem(dst []byte, it Item) []byte {
 }
 
 // AppendTime appends the timestamp t.
-func AppendTime(dst []byte, t time.Time) []byte {
-	w := writer{output: output{buf: dst}}
-	w.time(t)
-	return w.buf
-}
+func AppendTime(dst []byte, t time.Time) []byte { return appendTime(dst, t) }
 
 // extension writes an extension of the type id. Five lengths have a format code of their own. The others follow the code.
 func (w *writer) extension(id int8, data []byte) {

@@ -1,6 +1,10 @@
 package msgpack
 
-import "reflect"
+import (
+	"reflect"
+
+	"github.com/residedb/reside/internal/typeinfo"
+)
 
 type (
 	byteSlice struct{ typ reflect.Type }
@@ -25,7 +29,6 @@ func (c byteSlice) decode(r *reader, v reflect.Value) error {
 	if r.null() {
 		return nil
 	}
-	r.expect(octets)
 	b, err := r.octets(c.typ)
 	if b != nil {
 		v.SetBytes(append([]byte{}, b...))
@@ -39,20 +42,16 @@ func (c byteArray) encode(w *writer, v reflect.Value) error {
 }
 
 func (c byteArray) decode(r *reader, v reflect.Value) error {
-	r.expect(octets)
 	b, err := r.octets(c.typ)
 	if err == nil && len(b) > v.Len() {
 		return typeError(c.typ, "is too short for the encoded value")
-	}
-	if len(b) < v.Len() {
-		r.irregular = true
 	}
 	copy(v.Bytes(), b)
 	return err
 }
 
-func (k *state) slice(t reflect.Type) *slice {
-	return &slice{t, k.coderFor(t.Elem()), reflect.MakeSlice(t, 0, 0)}
+func (k *state) slice(t *typeinfo.Type) *slice {
+	return &slice{t.Go, k.coderFor(t.Go.Elem(), t.Elem), reflect.MakeSlice(t.Go, 0, 0)}
 }
 
 func (c *slice) encode(w *writer, v reflect.Value) error {
@@ -102,9 +101,6 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 // elements stay zero.
 func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
-	if h.kind != list || h.bits != uint64(v.Len()) {
-		r.irregular = true
-	}
 	switch {
 	case err != nil || h.kind == null:
 		return err

@@ -6,8 +6,7 @@ import (
 )
 
 // This file decodes values that a collection finds by their encodings. Such a value can be found again only if it is
-// encoded as it is stored, which fails once its struct has other fields. The decoder notes each form that the encoder
-// might not have chosen, so most values need not be encoded to tell.
+// encoded as it is stored, which fails once its struct has other fields.
 
 var errStranded = &Error{msg: "it was stored with other fields or field types, so it could not be found or removed; " +
 	`keep the stored names, types and order of the fields, and give an added field the tag msgpack:",omitempty" and, ` +
@@ -21,7 +20,7 @@ func MemberValue[T any](b []byte) (T, error) { return decodeValue[T](b, true) }
 // decodes to.
 func IsRegular(b []byte, t reflect.Type) bool {
 	flat := planFor(t).flat
-	return flat != nil && flat.readFlat(b, nil)
+	return flat != nil && flat.readFlat(b, nil, false)
 }
 
 // KeepsEncoding reports whether each value of type t has the same encoding after it has been encoded and decoded. That
@@ -30,7 +29,7 @@ func KeepsEncoding(t reflect.Type) bool { return planFor(t).keepsEncoding }
 
 // CheckMember returns an error unless b decodes to a value of type t whose encoding is b.
 func CheckMember(b []byte, t reflect.Type) error {
-	current, err := reencodeMember(b, t, false)
+	current, err := reencode(b, t, reader{keepsWidth: true})
 	if err == nil && !bytes.Equal(current, b) {
 		return errStranded
 	}
@@ -39,13 +38,19 @@ func CheckMember(b []byte, t reflect.Type) error {
 
 // ConvertMember returns the encoding of the member of type t that b decodes to. It fails if b has a field that t
 // neither has nor omits with the tag "-".
-func ConvertMember(b []byte, t reflect.Type) ([]byte, error) { return reencodeMember(b, t, true) }
+func ConvertMember(b []byte, t reflect.Type) ([]byte, error) {
+	return reencode(b, t, reader{keepsWidth: true, rewrites: true})
+}
 
-func reencodeMember(b []byte, t reflect.Type, rewrites bool) (current []byte, err error) {
+// Normalize returns the encoding of the value of type t that b decodes to.
+func Normalize(b []byte, t reflect.Type) ([]byte, error) { return reencode(b, t, reader{}) }
+
+// reencode decodes b with the options of r, and encodes the value again.
+func reencode(b []byte, t reflect.Type, r reader) (current []byte, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
-	k.reader.rewrites = rewrites
-	k.reader.keepsWidth = true
+	k.reader.rewrites = r.rewrites
+	k.reader.keepsWidth = r.keepsWidth
 	root := k.rootFor(t)
 	v := reflect.New(t).Elem()
 	if err := k.reader.read(b, root.coder, v); err != nil {
@@ -54,23 +59,11 @@ func reencodeMember(b []byte, t reflect.Type, rewrites bool) (current []byte, er
 	return k.writer.append(make([]byte, 0, len(b)), root, v, Lookup)
 }
 
-func (k *state) checkEncoding(v reflect.Value, stored []byte) error {
-	b, err := k.writer.append(make([]byte, 0, len(stored)), k.rootFor(v.Type()), v, Lookup)
+// checkEncoding returns an error unless v is encoded as stored.
+func (k *state) checkEncoding(root *root, v reflect.Value, stored []byte) error {
+	b, err := k.writer.append(k.scratch[:0], root, v, Lookup)
 	if err == nil && !bytes.Equal(b, stored) {
 		return errStranded
 	}
 	return err
-}
-
-// Normalize returns the encoding of the value of type t that b decodes to. The result may be b.
-func Normalize(b []byte, t reflect.Type) (normal []byte, err error) {
-	k := statePool.Get().(*state)
-	defer k.release(&err)
-	k.reader.tracksForm = true
-	root := k.rootFor(t)
-	v := reflect.New(t).Elem()
-	if err := k.reader.read(b, root.coder, v); err != nil || !k.reader.irregular {
-		return b, err
-	}
-	return k.writer.append(make([]byte, 0, len(b)), root, v, Lookup)
 }

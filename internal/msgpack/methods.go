@@ -5,76 +5,74 @@ import (
 	"encoding"
 	"reflect"
 
-	"github.com/vmihailenco/msgpack/v5"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
-// byMethods returns the coder for a type with marshaling methods, or nil if t has none. It prefers the methods that
-// vmihailenco/msgpack defines. If t has those only for encoding or only for decoding, the other direction is
-// handled as if t did not have them.
-//
-// The second choice is the binary and text marshalers of package encoding. A value round-trips through such a
-// marshaler only if t also has the matching unmarshaler.
-func (k *state) byMethods(t reflect.Type) coder {
-	p := reflect.PointerTo(t)
-	reads := has[msgpack.CustomDecoder](p) || has[msgpack.Unmarshaler](p)
-	if !writesItself(p) && !reads {
-		return k.byData(t)
+// byMethods returns the coder for a type with marshaling methods.
+func (k *state) byMethods(t *typeinfo.Type) coder {
+	write := k.byMethod(t, t.Write)
+	if t.Write == t.Read {
+		return write
 	}
-	own := checkPromoted(t, writesItself, func(t reflect.Type) coder { return &libraryCoder{typ: t} })
-	if writesItself(p) && reads {
-		return own
+	read := k.byMethod(t, t.Read)
+	if t.Read == "" && t.Write != typeinfo.MsgpackMethod {
+		return &marshalOnlyCoder{read, t.Write}
 	}
-	other := k.byData(t)
-	if other == nil {
-		other = k.byKind(t)
-	}
-	if reads {
-		return splitCoder{other, own}
-	}
-	if fields, ok := other.(*record); ok {
+	if fields, ok := read.(*record); ok { // the marshal method chooses the names
 		fields.anyNames = true
 	}
-	return splitCoder{own, other}
+	return splitCoder{write, read}
 }
 
-// byData returns the coder for a type that implements encoding.BinaryMarshaler or encoding.TextMarshaler, or nil if
-// t implements neither.
-func (k *state) byData(t reflect.Type) coder {
-	p := reflect.PointerTo(t)
-	binary := has[encoding.BinaryMarshaler](p)
-	switch {
-	case binary && has[encoding.BinaryUnmarshaler](p):
-		return byBinary(t)
-	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
-		return byText(t)
-	case binary || has[encoding.TextMarshaler](p):
-		return &marshalOnlyCoder{*newMarshaler(t, !binary), k.byKind(t)}
+// byMethod returns the coder that calls the given methods of t, or none.
+func (k *state) byMethod(t *typeinfo.Type, method typeinfo.Method) coder {
+	switch method {
+	case "":
+		return k.coderFor(t.Go, t.ByKind())
+	case typeinfo.MsgpackMethod:
+		return &libraryCoder{typ: t.Go, refers: t.IsInterned, hasMethod: t.Write == method && !t.IsInterned}
 	}
-	return nil
+	c := &marshaler{typ: t, method: method, keeps: hasPointers(t.Go)}
+	c.copies = t.Go.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	if method == typeinfo.BinaryMethod {
+		c.copies = t.Go.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
+	}
+	return c
 }
 
-func byText(t reflect.Type) coder {
-	return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder {
-		return newMarshaler(t, true)
-	})
+// inherited is the coder of a struct that is stored field by field in spite of an inherited marshal method. Earlier
+// releases have used that method while the other fields were zero.
+type inherited struct {
+	coder
+	former coder
+	typ    *typeinfo.Type
 }
 
-func byBinary(t reflect.Type) coder {
-	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder {
-		return newMarshaler(t, false)
-	})
+func (c *inherited) decode(r *reader, v reflect.Value) error {
+	isWhole := r.depth == 0
+	if hasName(c.typ, r.buf[r.at:], true) && (!isWhole || IsOneValue(r.buf)) {
+		return c.coder.decode(r, v)
+	}
+	if former, ok := c.former.(*marshaler); ok && isWhole && former.method == typeinfo.BinaryMethod && former.copies {
+		r.at = len(r.buf) // such a value has no MessagePack around it
+		r.shared = true
+		return DecodeBinary(bytes.Clone(r.buf), v.Addr().Interface())
+	}
+	return c.former.decode(r, v)
 }
 
-// HasMethods reports whether t has a marshal method that takes precedence over its kind.
-func HasMethods(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return writesItself(p) || has[encoding.BinaryMarshaler](p) || has[encoding.TextMarshaler](p)
-}
-
-func has[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
-
-func writesItself(t reflect.Type) bool {
-	return has[msgpack.CustomEncoder](t) || has[msgpack.Marshaler](t)
+// hasName reports whether b starts with a map that has a name which the struct t knows, or which it does not know.
+func hasName(t *typeinfo.Type, b []byte, known bool) bool {
+	kind, n, rest := CutHeader(b)
+	for ; kind == Map && n > 0 && len(rest) > 0; n-- {
+		var key []byte
+		key, rest = CutValue(rest)
+		if (t.Find(TextOf(key)) != nil) == known {
+			return true
+		}
+		_, rest = CutValue(rest)
+	}
+	return false
 }
 
 // splitCoder encodes with one coder and decodes with another.
@@ -85,42 +83,51 @@ func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.dec
 
 // marshaler is the coder of a type that implements the binary or text marshaling interfaces of package encoding.
 type marshaler struct {
-	typ    reflect.Type
-	text   bool
+	typ    *typeinfo.Type
+	method typeinfo.Method
 	keeps  bool // the type has pointers, so a value may retain the bytes that it is decoded from
 	copies bool // the marshal method has a value receiver, so it cannot retain the address of the value
 }
 
-func newMarshaler(t reflect.Type, text bool) *marshaler {
-	c := &marshaler{typ: t, text: text, keeps: hasPointers(t)}
-	if text {
-		c.copies = has[encoding.TextMarshaler](t)
-	} else {
-		c.copies = has[encoding.BinaryMarshaler](t)
-	}
-	return c
-}
-
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
-	b, err := c.marshal(w, v)
-	if err == nil {
-		w.octets(b)
+	if w.untyped > 0 && w.mode != MemberLookup && !isNil(v) {
+		return c.encodeUntyped(w, v)
 	}
+	w.shared = w.shared || !c.copies
+	b, err := marshal(v, c.method)
+	w.octets(b)
 	return err
 }
 
-func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
-	w.shared = w.shared || !c.copies
-	if isNil(v) {
+// encodeUntyped encodes a value in an interface as a string, because bytes would be of no use without their type.
+func (c *marshaler) encodeUntyped(w *writer, v reflect.Value) error {
+	w.shared = true
+	switch {
+	case w.mode == Member: // earlier releases look for the bytes
+		return typeError(c.typ.Go, "in an interface would be returned as bytes; convert it to a string, or use a concrete type")
+	case !typeinfo.Has[encoding.TextMarshaler](c.typ.Go) && w.mode != Lookup:
+		return typeError(c.typ.Go, "in an interface would be returned as bytes; convert it to a string, or give it MarshalText")
+	case !typeinfo.Has[encoding.TextMarshaler](c.typ.Go):
+		b, err := marshal(v, c.method)
+		w.octets(b)
+		return err
+	}
+	b, err := AppendText(nil, v, w.mode)
+	w.text(string(b))
+	return err
+}
+
+// marshal calls the given method of the addressable value v, unless that is nil.
+func marshal(v reflect.Value, method typeinfo.Method) (b []byte, err error) {
+	switch {
+	case isNil(v):
 		return nil, nil
+	case method == typeinfo.TextMethod:
+		b, err = v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
+	default:
+		b, err = v.Addr().Interface().(encoding.BinaryMarshaler).MarshalBinary()
 	}
-	p := v.Addr().Interface()
-	if c.text {
-		b, err = p.(encoding.TextMarshaler).MarshalText()
-	} else {
-		b, err = p.(encoding.BinaryMarshaler).MarshalBinary()
-	}
-	return b, methodError(c.typ, err)
+	return b, methodError(v.Type(), err)
 }
 
 func isNil(v reflect.Value) bool {
@@ -131,8 +138,12 @@ func isNil(v reflect.Value) bool {
 	return false
 }
 
-func (c *marshaler) decode(r *reader, v reflect.Value) error {
-	r.expect(octets)
+func (c *marshaler) decode(r *reader, v reflect.Value) (err error) {
+	const uuidSize = 16
+	if r.depth == 0 && len(r.buf) == uuidSize && typeinfo.IsUUID(c.typ.Go) { // it has no MessagePack around it
+		r.at = copy(v.Bytes(), r.buf)
+		return nil
+	}
 	stored := r.peek()
 	if stored != octets && stored != text && stored != null {
 		return c.decodeByKind(r, v)
@@ -141,15 +152,19 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 		r.buf = bytes.Clone(r.buf)
 		r.shared = true
 	}
-	b, err := r.octets(c.typ)
+	b, err := r.octets(c.typ.Go)
 	if err != nil || b == nil {
 		return err
+	}
+	if stored == octets && len(b) == uuidSize && c.method == typeinfo.TextMethod && typeinfo.IsUUID(c.typ.Go) {
+		copy(v.Bytes(), b)
+		return nil
 	}
 
 	// The output of a method is stored as bytes. A string was stored while the field had that type, so it is text.
 	p := v.Addr().Interface()
 	parser, hasText := p.(encoding.TextUnmarshaler)
-	if c.text || (hasText && stored == text) {
+	if c.method == typeinfo.TextMethod || (hasText && stored == text) {
 		return unmarshal(v, parser.UnmarshalText, b)
 	}
 	return unmarshal(v, p.(encoding.BinaryUnmarshaler).UnmarshalBinary, b)
@@ -157,11 +172,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 
 // decodeByKind decodes a value that was stored before the type gained its methods.
 func (c *marshaler) decodeByKind(r *reader, v reflect.Value) error {
-	plain := r.kit.methodless[c.typ]
-	if plain == nil {
-		plain = r.kit.byKind(c.typ)
-		r.kit.methodless[c.typ] = plain
-	}
+	plain := r.kit.byMethod(c.typ, "")
 
 	// The map of another struct must not be read as a zero value.
 	fits := true
@@ -169,69 +180,70 @@ func (c *marshaler) decodeByKind(r *reader, v reflect.Value) error {
 	case *opaque, *libraryCoder:
 		fits = false
 	case *record:
-		fits = r.peek() == dict && !plain.hasUnknownName(r)
+		fits = r.peek() == dict && !hasName(plain.Type, r.buf[r.at:], false)
 	}
 	if fits {
 		return plain.decode(r, v)
 	}
-	_, err := r.octets(c.typ)
+	_, err := r.octets(c.typ.Go)
 	return err
 }
 
-// marshalOnlyCoder is the coder of a type that has a marshal method but no unmarshal method. It accepts only a
-// string or byte slice that the method returns unchanged, because no other value would round-trip.
+// unmarshal calls method, an unmarshal method of v. If v begins with an embedded pointer, the method may be that of the
+// pointer, which is nil. Only its panic tells it from a method of v itself, which may want to leave the pointer nil.
+func unmarshal(v reflect.Value, method func([]byte) error, b []byte) error {
+	isPointer := v.Kind() == reflect.Struct && v.NumField() > 0 && v.Field(0).Kind() == reflect.Pointer
+	if !isPointer || !v.Type().Field(0).Anonymous {
+		return methodError(v.Type(), method(b))
+	}
+	if returned, err := tryUnmarshal(method, b); returned {
+		return methodError(v.Type(), err)
+	}
+	embedded := typeinfo.Settable(v.Field(0))
+	embedded.Set(reflect.New(embedded.Type().Elem()))
+	return methodError(v.Type(), method(b))
+}
+
+func tryUnmarshal(method func([]byte) error, b []byte) (returned bool, _ error) {
+	defer func() { _ = recover() }()
+	err := method(b)
+	return true, err
+}
+
+// marshalOnlyCoder is the coder of a string or a byte slice that has a marshal method but no unmarshal method. It
+// stores the value itself: as the bytes that a method returns if they are the same, and otherwise by its kind.
 type marshalOnlyCoder struct {
-	marshaler
-	plain coder
+	coder
+	method typeinfo.Method
 }
 
 func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
-	b, err := c.marshal(w, v)
-	if err != nil {
-		return err
-	}
-	switch c.plain.(type) {
-	case str:
-		if v.String() != string(b) {
-			return c.refuse()
+	if v.Kind() == reflect.String && (w.untyped == 0 || w.mode == Member || w.mode == MemberLookup) {
+		w.shared = true
+		if b, err := marshal(v, c.method); err == nil && string(b) == v.String() {
+			w.octets(b)
+			return nil
 		}
-	case byteSlice:
-		if !bytes.Equal(v.Bytes(), b) {
-			return c.refuse()
-		}
-	default:
-		return c.refuse()
 	}
-	w.octets(b)
-	return nil
+	return c.coder.encode(w, v)
 }
-
-// isVerbatim reports whether the type is a string or a byte slice, whose method may return the value unchanged.
-func (c *marshalOnlyCoder) isVerbatim() bool {
-	switch c.plain.(type) {
-	case str, byteSlice:
-		return true
-	}
-	return false
-}
-
-func (c *marshalOnlyCoder) refuse() error {
-	return typeError(c.typ, "has a marshal method but no matching unmarshal method")
-}
-
-func (c *marshalOnlyCoder) decode(r *reader, v reflect.Value) error { return c.plain.decode(r, v) }
 
 // libraryCoder delegates a type to vmihailenco/msgpack.
 type libraryCoder struct {
-	typ    reflect.Type
-	refers bool // the type uses string interning
+	typ       reflect.Type
+	refers    bool // the type uses string interning
+	hasMethod bool // a method of the type encodes it
 }
 
 func (c *libraryCoder) encode(w *writer, v reflect.Value) error {
+	if !w.checksLosses() && !c.hasMethod && isNil(v) { // such as a function
+		w.null()
+		return nil
+	}
 	from := len(w.buf)
 	w.refers = w.refers || c.refers
 	if err := w.encoder().EncodeValue(v); err != nil {
-		if !writesItself(reflect.PointerTo(c.typ)) {
+		if !c.hasMethod {
 			return typeError(c.typ, "cannot be encoded as MessagePack")
 		}
 		return methodError(c.typ, err)

@@ -5,9 +5,10 @@
 // without a depth limit, panics when a type has changed, truncates numbers that do not fit, and silently drops
 // structs without exported fields. A wrapper cannot fix any of that. This package guarantees the following:
 //
-//   - A value decodes to an equal value, or Append returns an error; see [Losses]. In an interface, an integer decodes
-//     as int64, or as uint64 if it is too large, and a struct as map[string]any. A time decodes in UTC.
-//   - Decoding fails if a field of a struct seems to have been renamed; see [RenamedError].
+//   - A value decodes to an equal value, or Append returns an error; see package typeinfo. In an interface, an integer
+//     decodes as int64, or as uint64 if it is too large, a struct as map[string]any, and a type with MarshalText as a
+//     string. A time decodes in UTC.
+//   - Decoding fails if a field of a struct seems to have been renamed.
 //   - Any input yields a value or an error. Declared lengths are checked against the input, and memory use is
 //     linear in the size of the input.
 //   - Encoding is deterministic: equal values, including maps, have equal encodings.
@@ -22,6 +23,8 @@ import (
 	"errors"
 	"reflect"
 	"sync"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // Append appends the MessagePack encoding of the value that p points to.
@@ -35,40 +38,30 @@ func Append(dst []byte, p any, mode Mode) (b []byte, err error) {
 func Decode(b []byte, p any) (err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	return k.reader.read(b, k.coderFor(v.Type()), v)
+	return k.reader.read(b, k.rootFor(v.Type()).coder, v)
 }
 
 // AppendBinary appends the result of MarshalBinary for the value that p points to, without MessagePack framing.
 func AppendBinary(dst []byte, p any, mode Mode) (b []byte, err error) {
-	k, v := getState(p)
-	defer k.release(&err)
-	root := k.bare[v.Type()]
-	if root == nil {
-		root = newRoot(byBinary(v.Type()), v.Type())
-		k.bare[v.Type()] = root
-	}
-	if err := root.check(k, mode); err != nil {
-		return dst, err
-	}
-	k.writer.mode = mode
-	if err := root.coder.encode(&k.writer, v); err != nil {
-		return dst, err
-	}
-	k.reader.buf = k.writer.buf
-	b, err = k.reader.octets(v.Type())
-	return append(dst, b...), err
+	return appendMarshaled(dst, reflect.ValueOf(p).Elem(), typeinfo.Msgpack, typeinfo.BinaryMethod, mode)
 }
 
-// Text returns the result of MarshalText for p, which must be a pointer. Like Append, it returns an error if the method
-// is promoted from an embedded field and would drop other fields.
-func Text(p encoding.TextMarshaler) (b []byte, err error) {
-	k, v := getState(p)
-	defer k.release(&err)
-	if err := byText(v.Type()).encode(&k.writer, v); err != nil {
-		return nil, err
+// AppendText is like AppendBinary for MarshalText and the addressable value v.
+func AppendText(dst []byte, v reflect.Value, mode Mode) (b []byte, err error) {
+	return appendMarshaled(dst, v, typeinfo.Text, typeinfo.TextMethod, mode)
+}
+
+func appendMarshaled(dst []byte, v reflect.Value, e *typeinfo.Encoding, m typeinfo.Method, mode Mode) (b []byte, err error) {
+	defer Recover(&err)
+	if v.Kind() == reflect.Struct { // the method may be inherited
+		if t := e.Of(v.Type()); t.Write == m {
+			err = mode.Check(t)
+		}
 	}
-	k.reader.buf = k.writer.buf
-	return k.reader.octets(v.Type())
+	if err == nil {
+		b, err = marshal(v, m)
+	}
+	return append(dst, b...), err
 }
 
 // DecodeBinary calls p.UnmarshalBinary(b) and converts a panic into an error. The value may retain parts of b.
@@ -87,26 +80,19 @@ var ErrTooLong = errors.New("encoded value exceeds 512 MiB")
 // state holds the reusable buffers for one call, and the cache of coders. States are pooled, so the garbage
 // collector frees the cache when the package is idle.
 type state struct {
-	known      map[reflect.Type]coder
-	roots      map[reflect.Type]*root
-	bare       map[reflect.Type]*root // coders for AppendBinary, which ignore other methods
-	methodless map[reflect.Type]coder // coders that ignore all methods of their types
-	slots      map[reflect.Type]any   // each value is a *slot[T]
-	last       any                    // the most recently used slot
-	writer     writer
-	reader     reader
+	known   map[coderKey]coder
+	roots   map[reflect.Type]*root
+	slots   map[reflect.Type]any // each value is a *slot[T]
+	last    any                  // the most recently used slot
+	scratch [512]byte            // for encodings that are only compared
+	writer  writer
+	reader  reader
 }
 
 var statePool = sync.Pool{New: func() any { return newState() }}
 
 func newState() *state {
-	k := &state{
-		known:      map[reflect.Type]coder{},
-		roots:      map[reflect.Type]*root{},
-		bare:       map[reflect.Type]*root{},
-		methodless: map[reflect.Type]coder{},
-		slots:      map[reflect.Type]any{},
-	}
+	k := &state{known: map[coderKey]coder{}, roots: map[reflect.Type]*root{}, slots: map[reflect.Type]any{}}
 	k.writer.kit = k
 	k.reader.kit = k
 	return k

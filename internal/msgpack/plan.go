@@ -5,12 +5,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A plan is what all goroutines may know about a type without a pooled state. It is immutable.
 type plan struct {
-	typ  unsafe.Pointer // see TypeID
-	flat *record        // nil unless the type is a struct without losses whose fields all have fast paths
+	typ      unsafe.Pointer // see TypeID
+	flat     *record        // nil unless the type is a struct whose fields all have fast paths
+	lossless *record        // flat, or nil if a mode rejects the type
 
 	keepsEncoding bool
 }
@@ -40,10 +43,13 @@ func loadPlan(t reflect.Type) *plan {
 	if p, ok := plans.Load(t); ok {
 		return p.(*plan)
 	}
-	k := newState()
-	p := &plan{typ: TypeID(t), keepsEncoding: len(Losses(t, "", true)) == 0}
-	if c, ok := k.coderFor(t).(*record); ok && c.isFlat && k.lossesOf(c, t, Exact) == nil {
+	root := newState().rootFor(t)
+	p := &plan{typ: TypeID(t), keepsEncoding: root.typ.Losses(typeinfo.Dropped|typeinfo.Untyped).List == nil}
+	if c, ok := root.coder.(*record); ok && c.isFlat {
 		p.flat = c
+	}
+	if root.check(Exact) == nil {
+		p.lossless = p.flat
 	}
 	plans.Store(t, p)
 	return p

@@ -2,15 +2,14 @@ package msgpack
 
 // This file takes encoded values apart and puts them together, without decoding them.
 
-// CutHeader splits b after the header of the map or array at its start, which has n entries or elements. ok is false if
-// b starts with another value.
-func CutHeader(b []byte) (n int, isMap bool, rest []byte, ok bool) {
-	r := reader{buf: b}
-	h, err := r.next()
-	if err != nil {
-		return 0, false, nil, false
+// CutHeader splits b after the header of the map or array at its start, which has n entries or elements. The results
+// are zero if b starts with another value.
+func CutHeader(b []byte) (_ Kind, n int, rest []byte) {
+	if len(b) == 0 || (kindOf(b[0]) != dict && kindOf(b[0]) != list) {
+		return 0, 0, nil
 	}
-	return int(h.bits), h.kind == dict, b[r.at:], h.kind == dict || h.kind == list
+	it, rest, _ := CutItem(b)
+	return it.Kind, int(it.Bits), rest
 }
 
 // CutValue splits b after its first value. value is nil if that is malformed.
@@ -23,6 +22,12 @@ func CutValue(b []byte) (value, rest []byte) {
 		return nil, nil
 	}
 	return b[:r.at], b[r.at:]
+}
+
+// IsOneValue reports whether b is exactly one value. A marshal method can write several in the place of one.
+func IsOneValue(b []byte) bool {
+	value, rest := CutValue(b)
+	return value != nil && len(rest) == 0
 }
 
 // TextOf returns the bytes of an encoded string. If value has another type, it returns value.
@@ -39,13 +44,10 @@ func TextOf(value []byte) []byte {
 
 // AppendHeader appends the header of a map or an array with n entries or elements.
 func AppendHeader(dst []byte, n int, isMap bool) []byte {
-	w := writer{output: output{buf: dst}}
 	if isMap {
-		w.dict(n)
-	} else {
-		w.list(n)
+		return appendDict(dst, n)
 	}
-	return w.buf
+	return appendList(dst, n)
 }
 
 // AppendString appends the encoding of s.

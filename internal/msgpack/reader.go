@@ -37,8 +37,6 @@ type reader struct {
 	probing  bool               // the result is discarded, so the names of fields need no check
 	rewrites bool               // the result will replace the input, so a struct may skip no unknown field
 
-	tracksForm bool // the caller needs irregular
-	irregular  bool // the decoded value may have another encoding than the input
 	keepsWidth bool // an integer in an interface gets a type that has the same encoding
 
 	text short.Arena // the memory of the decoded strings
@@ -99,13 +97,6 @@ func (r *reader) peek() kind {
 		return unknown
 	}
 	return kindOf(r.buf[r.at])
-}
-
-// expect notes if the next value has another kind than the encoder writes for its destination.
-func (r *reader) expect(k kind) {
-	if r.tracksForm && r.peek() != k {
-		r.irregular = true
-	}
 }
 
 // null consumes the next value if it is nil, and reports whether it did.
@@ -210,7 +201,6 @@ func (r *reader) skip() error {
 // decoder returns a vmihailenco/msgpack decoder for the remaining input. It validates that input first, because the
 // library trusts declared lengths and has no depth limit.
 func (r *reader) decoder() (*msgpack.Decoder, error) {
-	r.irregular = true
 	if r.delegated {
 		return r.dec, nil
 	}

@@ -4,18 +4,16 @@ import (
 	"reflect"
 	"slices"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // record is the coder of a struct.
 type record struct {
-	typ       reflect.Type
-	fields    []*field          // in encoding order
-	known     map[string]*field // by every name that the decoder accepts
-	optional  []*field          // those of fields that may be omitted
-	excluded  []string          // the names of the fields that a tag omits
-	anyNames  bool              // no stored name is an error, because the type has no data or chooses its own names
-	asArray   bool
-	duplicate string // a name that two fields share, or ""
+	*typeinfo.Type
+	fields   []*field // in encoding order
+	all      []*field // parallel to Type.All
+	anyNames bool     // no stored name is an error, because the type has no data or chooses its own names
 
 	fastFields []fastField // parallel to fields
 	isFlat     bool        // the struct is encoded as a map whose fields are all plain
@@ -26,13 +24,13 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 		w.buf = c.appendFlat(w.buf, unsafe.Pointer(v.UnsafeAddr()))
 		return w.checkLength()
 	}
-	if c.duplicate != "" {
-		return typeError(c.typ, "has two fields with the encoded name "+c.duplicate)
+	if c.Duplicate != "" {
+		return typeError(c.Go, "has two fields with the encoded name "+c.Duplicate)
 	}
 	if err := w.enter(v); err != nil {
 		return err
 	}
-	if c.asArray {
+	if c.AsArray {
 		return c.encodeList(w, v)
 	}
 
@@ -53,9 +51,9 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 			written--
 		} else {
 			w.buf = c.fastFields[i].appendKey(w.buf)
-			at, _ := f.in(v, false) // a field of a nil embedded pointer is not present
+			at, _ := f.In(v, false) // a field of a nil embedded pointer is not present
 			if err := f.coder.encode(w, at); err != nil {
-				return PrefixPath(f.name, err)
+				return PrefixPath(f.Name, err)
 			}
 		}
 		i++
@@ -71,12 +69,12 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 func (c *record) encodeList(w *writer, v reflect.Value) error {
 	w.list(len(c.fields))
 	for _, f := range c.fields {
-		at, ok := f.in(v, false)
+		at, ok := f.In(v, false)
 		if !ok {
-			return PrefixPath(f.name, typeError(c.typ, "has a nil embedded pointer, which cannot be encoded"))
+			return PrefixPath(f.Name, typeError(c.Go, "has a nil embedded pointer, which cannot be encoded"))
 		}
 		if err := f.coder.encode(w, at); err != nil {
-			return PrefixPath(f.name, err)
+			return PrefixPath(f.Name, err)
 		}
 	}
 	w.leave(v)
@@ -96,8 +94,8 @@ func shortenMap(b []byte, from, n int) []byte {
 // isPresent reports whether the field of the struct v is encoded. An empty omitempty field is not, nor is a field of a
 // nil embedded pointer.
 func (f *field) isPresent(k *state, v reflect.Value) bool {
-	at, ok := f.in(v, false)
-	if !ok || !f.omit {
+	at, ok := f.In(v, false)
+	if !ok || !f.OmitEmpty {
 		return ok
 	}
 	if f.decidesEmpty || at.Kind() == reflect.Struct {
@@ -111,10 +109,15 @@ type zeroer interface{ IsZero() bool }
 
 // empty reports whether v is empty for the purposes of omitempty.
 func (k *state) empty(v reflect.Value) bool {
-	if z, ok := reflect.TypeAssert[zeroer](v.Addr()); ok {
+	var c coder
+	if v.Kind() == reflect.Struct {
+		c = k.rootFor(v.Type()).coder
+	}
+	_, isInherited := c.(*inherited) // then IsZero may consider only the embedded field
+	if z, ok := reflect.TypeAssert[zeroer](v.Addr()); ok && !isInherited {
 		return z.IsZero()
 	}
-	if c, ok := k.coderFor(v.Type()).(*record); ok {
+	if c, ok := c.(*record); ok {
 		return !slices.ContainsFunc(c.fields, func(f *field) bool { return f.isPresent(k, v) })
 	}
 	return isEmptyKind(v)
@@ -136,7 +139,6 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 	}
 	h, err := r.next()
 	if err != nil || h.kind == null {
-		r.irregular = true
 		return err
 	}
 	if err := r.enter(); err != nil {
@@ -147,11 +149,8 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 		err = c.decodeNamed(r, v, int(h.bits))
 	case list:
 		err = c.decodeList(r, v, int(h.bits))
-		if !c.asArray || int(h.bits) != len(c.fields) {
-			r.irregular = true
-		}
 	default:
-		err = mismatch(c.typ, h)
+		err = mismatch(c.Go, h)
 	}
 	r.leave()
 	return err
@@ -160,55 +159,17 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 // decodeNamed decodes n map entries into the fields of v by name, and skips unknown names.
 func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 	decoded, passed, err := c.decodeInOrder(r, v, n)
-	if err != nil {
+	if err != nil || decoded == n {
 		return err
 	}
-	if decoded < n {
-		r.irregular = true
-		return c.decodeRest(r, v, passed, decoded, n)
-	}
-	hasAll := n == len(c.fields) && len(c.optional) == 0 && !c.asArray // the common case saves a call
-	if r.tracksForm && !hasAll && !c.wouldWrite(r.kit, v, passed, n) {
-		r.irregular = true
-	}
-	return nil
-}
-
-// wouldWrite reports whether the encoder is certain to write the same n fields that decodeInOrder has decoded into v.
-func (c *record) wouldWrite(k *state, v reflect.Value, passed, n int) bool {
-	if c.asArray {
-		return false
-	}
-	for _, f := range c.fields[passed:] {
-		if !f.optional {
-			return false
-		}
-	}
-	written := len(c.fields)
-	for _, f := range c.optional {
-		if !f.isPresent(k, v) {
-			written--
-			continue
-		}
-
-		// A zero that is written, such as an array, may not have been stored. The count would then hide a stored field
-		// that is omitted.
-		if at, _ := f.in(v, false); n < len(c.fields) && at.IsZero() {
-			return false
-		}
-	}
-	return written == n
+	return c.decodeRest(r, v, passed, decoded, n)
 }
 
 // decodeRest continues after decodeInOrder, with its results.
 func (c *record) decodeRest(r *reader, v reflect.Value, passed, decoded, n int) error {
 	var few [32]bool
-	present := append(few[:0], make([]bool, len(c.fields))...)
-	for i := range passed {
-		present[i] = true
-	}
-	var unknown unknownFields
-	zeros := make([]storedField, 0, 4)
+	s := typeinfo.Stored{Decoded: append(few[:0], make([]bool, len(c.all))...), HasKnown: decoded > 0}
+	unknown := make([]typeinfo.UnknownField, 0, 4)
 
 	next := passed
 	for range n - decoded {
@@ -221,10 +182,9 @@ func (c *record) decodeRest(r *reader, v reflect.Value, passed, decoded, n int) 
 			if err := f.decode(r, v); err != nil {
 				return err
 			}
-			for i := f.first; i < f.end; i++ {
-				present[i] = true
-			}
-			next = f.end
+			s.Decoded[f.ID] = true
+			s.HasKnown = true
+			next = f.ID + 1
 			continue
 		}
 
@@ -233,41 +193,31 @@ func (c *record) decodeRest(r *reader, v reflect.Value, passed, decoded, n int) 
 			return err
 		}
 		r.skipped = true
-		if f != nil || c.ignores(r, name) {
-			continue
-		}
-		unknown.count++
-		if unknown.count == 1 {
-			unknown.first = name
-		}
-		if unknown.hasData {
-			continue
-		}
-		if value := r.buf[from:r.at]; LooksZero(value) {
-			zeros = append(zeros, storedField{name, value})
-		} else {
-			unknown.hasData = true
-			unknown.nonzero = name
+		if f != nil || c.Excludes(name) || (r.accepted != nil && r.accepted[FieldName{c.Go, string(name)}]) {
+			s.HasKnown = true
+		} else if len(unknown) < typeinfo.MaxUnknown {
+			unknown = append(unknown, unknownField(name, r.buf[from:r.at]))
 		}
 	}
-	if unknown.count == 0 {
+	if len(unknown) == 0 {
 		return nil
 	}
-	return c.checkUnknown(r, v, n, present, &unknown, zeros)
+	for i, f := range c.fields[:passed] {
+		s.Decoded[i] = s.Decoded[i] || !f.OmitEmpty || f.isPresent(r.kit, v)
+	}
+	s.Unknown = unknown
+	return c.checkUnknown(r, s)
 }
 
 // find returns the field that is decoded from name, or nil. Most fields arrive in order, so it tries the one at next first.
 func (c *record) find(name []byte, next int) *field {
-	if next < len(c.fields) && c.fields[next].name == string(name) {
+	if next < len(c.fields) && c.fields[next].Name == string(name) {
 		return c.fields[next]
 	}
-	return c.known[string(name)]
-}
-
-// ignores reports whether the program knows that the struct lacks the stored field with the given name.
-func (c *record) ignores(r *reader, name []byte) bool {
-	isExcluded := slices.ContainsFunc(c.excluded, func(excluded string) bool { return excluded == string(name) })
-	return isExcluded || (r.accepted != nil && r.accepted[FieldName{c.typ, string(name)}])
+	if f := c.Names[string(name)]; f != nil {
+		return c.all[f.ID]
+	}
+	return nil
 }
 
 // isOverridden reports whether the field has an alias, and has received a value under one of its names.
@@ -275,25 +225,11 @@ func (c *record) ignores(r *reader, name []byte) bool {
 // A struct has both names if a release that knows only the alias has updated it. That release has written the alias
 // first, with a zero unless it has set the field, and has kept the other name with its outdated value.
 func (f *field) isOverridden(v reflect.Value) bool {
-	if !f.aliased {
+	if f.Alias == "" {
 		return false
 	}
-	at, ok := f.in(v, false)
+	at, ok := f.In(v, false)
 	return ok && !at.IsZero()
-}
-
-// hasUnknownName reports whether the next value is a map with a name that c lacks. It does not advance r.
-func (c *record) hasUnknownName(r *reader) bool {
-	n, isMap, rest, _ := CutHeader(r.buf[r.at:])
-	for ; isMap && n > 0; n-- {
-		var key []byte
-		key, rest = CutValue(rest)
-		if c.known[string(TextOf(key))] == nil {
-			return true
-		}
-		_, rest = CutValue(rest)
-	}
-	return false
 }
 
 // decodeList decodes an array of n elements into the fields of v by position. n must be 0 or the number of fields.
@@ -302,7 +238,7 @@ func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 		return nil
 	}
 	if n != len(c.fields) {
-		return typeError(c.typ, "has a different number of fields than the encoded array")
+		return typeError(c.Go, "has a different number of fields than the encoded array")
 	}
 	for _, f := range c.fields {
 		if err := f.decode(r, v); err != nil {
@@ -313,6 +249,6 @@ func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 }
 
 func (f *field) decode(r *reader, v reflect.Value) error {
-	at, _ := f.in(v, true)
-	return PrefixPath(f.name, f.coder.decode(r, at))
+	at, _ := f.In(v, true)
+	return PrefixPath(f.Name, f.coder.decode(r, at))
 }

@@ -121,13 +121,11 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		"two keys of the same instant":  {&map[time.Time]int{time.Unix(1, 0).UTC(): 1, time.Unix(1, 0).In(time.FixedZone("", 60)): 2}, "two keys"},
 		"key that will be a map":        {&map[any]int{knot{}: 1}, "has a key"},
 		"key that will be a map in any": {&[]any{map[knot]int{{}: 1}}, "has a key"},
-		"method of an embedded field":   {&event{time.Unix(1, 0), "x"}, "the field Name would be lost"},
 		"method with an error":          {&failing{1}, "marshaling method of msgpack.failing"},
 		"method that panics":            {&panicking{1}, "panicked"},
 		"method that writes nothing":    {&[]garbled{{nil}}, "produced invalid MessagePack"},
 		"method that writes half":       {&garbled{[]byte("\xa5ab")}, "produced invalid MessagePack"},
 		"two values in any":             {&[]any{&two{1, 2}}, "several values"},
-		"no unmarshal method":           {&struct{ L onlyText }{1}, "no matching unmarshal method"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := Append([]byte("before"), c.v, Store)
@@ -154,7 +152,7 @@ func TestEncodeStopsAtLimit(t *testing.T) {
 	for _, v := range []any{&doubled, &twice} {
 		k, p := getState(v)
 		k.writer.limit = 1 << 16
-		require.ErrorIs(t, k.coderFor(p.Type()).encode(&k.writer, p), ErrTooLong)
+		require.ErrorIs(t, k.rootFor(p.Type()).coder.encode(&k.writer, p), ErrTooLong)
 		require.Less(t, len(k.writer.buf), 1<<17)
 	}
 }
@@ -166,6 +164,8 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 		&struct{}{}, &[]struct{}{{}, {}}, &map[string]struct{}{"a": {}},
 		&ring{&ring{nil, 1}, 2},
 		&eventWithMethods{at, "x"},
+		&event{at, "x"},
+		&struct{ L onlyText }{1},
 		&struct{ S fmt.Stringer }{},
 		&[]two{{1, 2}, {3, 4}},
 		&struct{ P pointerToItself }{},

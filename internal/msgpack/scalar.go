@@ -1,7 +1,6 @@
 package msgpack
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -9,21 +8,24 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"unsafe"
 )
 
 // These are the coders of scalar types. Each decodes nil as the zero value, so that a field can change from a
 // pointer to a value.
 type (
-	boolean        struct{ typ reflect.Type }
-	signedNumber   struct{ typ reflect.Type }
-	unsignedNumber struct{ typ reflect.Type }
-	float          struct{ typ reflect.Type }
-	str            struct{ typ reflect.Type }
-	timeCoder      struct{}
+	boolean   struct{ scalar }
+	integer   struct{ scalar }
+	float     struct{ scalar }
+	str       struct{ scalar }
+	timeCoder struct{ scalar }
 )
 
-func (c boolean) encode(w *writer, v reflect.Value) error {
-	w.truth(v.Bool())
+// scalar encodes all of them: an int in the shortest format, and the sized numbers at their full width.
+type scalar struct{ typ reflect.Type }
+
+func (scalar) encode(w *writer, v reflect.Value) error {
+	w.buf = appendFast(w.buf, v.Kind(), unsafe.Pointer(v.UnsafeAddr()))
 	return nil
 }
 
@@ -34,74 +36,28 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 		return err
 	case h.kind == truth:
 		v.SetBool(h.bits != 0)
-	case h.kind == null:
-		r.irregular = true
-	default:
+	case h.kind != null:
 		return mismatch(c.typ, h)
 	}
 	return nil
 }
 
-// encode writes an int in the shortest format, and the sized integer types at their full width.
-func (c signedNumber) encode(w *writer, v reflect.Value) error {
-	if k := v.Kind(); k == reflect.Int {
-		w.signed(v.Int())
-	} else {
-		at := int(k - reflect.Int8)
-		w.word(codeInt8+byte(at), uint64(v.Int()), 1<<at)
-	}
-	return nil
-}
-
-func (c signedNumber) decode(r *reader, v reflect.Value) error {
-	h, err := r.nextInteger(v.Kind())
+func (c integer) decode(r *reader, v reflect.Value) error {
+	h, err := r.nextInteger()
+	isNegative := h.kind == signed && int64(h.bits) < 0
 	switch {
-	case err != nil:
+	case err != nil || h.kind == null:
 		return err
-	case h.kind == null:
-		return nil
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.typ, h)
-	case h.kind == unsigned && h.bits > math.MaxInt64, v.OverflowInt(int64(h.bits)):
-		return typeError(c.typ, "is too small for the encoded number")
-	}
-	v.SetInt(int64(h.bits))
-	return nil
-}
-
-func (c unsignedNumber) encode(w *writer, v reflect.Value) error {
-	if k := v.Kind(); k == reflect.Uint || k == reflect.Uintptr {
-		w.unsigned(v.Uint())
-	} else {
-		at := int(k - reflect.Uint8)
-		w.word(codeUint8+byte(at), v.Uint(), 1<<at)
-	}
-	return nil
-}
-
-func (c unsignedNumber) decode(r *reader, v reflect.Value) error {
-	h, err := r.nextInteger(v.Kind())
-	switch {
-	case err != nil:
-		return err
-	case h.kind == null:
-		return nil
-	case h.kind != signed && h.kind != unsigned:
-		return mismatch(c.typ, h)
-	case h.kind == signed && int64(h.bits) < 0:
+	case v.CanInt() && (isNegative || h.bits <= math.MaxInt64) && !v.OverflowInt(int64(h.bits)):
+		v.SetInt(int64(h.bits))
+	case v.CanUint() && isNegative:
 		return typeError(c.typ, "cannot hold a negative number")
-	case v.OverflowUint(h.bits):
+	case v.CanUint() && !v.OverflowUint(h.bits):
+		v.SetUint(h.bits)
+	default:
 		return typeError(c.typ, "is too small for the encoded number")
-	}
-	v.SetUint(h.bits)
-	return nil
-}
-
-func (c float) encode(w *writer, v reflect.Value) error {
-	if v.Kind() == reflect.Float32 {
-		w.single(float32(v.Float()))
-	} else {
-		w.double(v.Float())
 	}
 	return nil
 }
@@ -109,9 +65,6 @@ func (c float) encode(w *writer, v reflect.Value) error {
 func (c float) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	isSingle := v.Kind() == reflect.Float32
-	if (isSingle && h.kind != single) || (!isSingle && h.kind != double) {
-		r.irregular = true
-	}
 	if err != nil || h.kind == null {
 		return err
 	}
@@ -138,17 +91,13 @@ func FitsSingle(f float64) bool {
 }
 
 // nextInteger is like next, but converts a float with an integral value to an integer, because JSON does not
-// distinguish the two. want is the kind of the destination.
-func (r *reader) nextInteger(want reflect.Kind) (head, error) {
-	from := r.at
-	if from < len(r.buf) && r.buf[from] <= math.MaxInt8 && want == reflect.Int { // the most common case
+// distinguish the two.
+func (r *reader) nextInteger() (head, error) {
+	if from := r.at; from < len(r.buf) && r.buf[from] <= math.MaxInt8 { // the most common case
 		r.at++
 		return head{kind: unsigned, bits: uint64(r.buf[from])}, nil
 	}
 	h, err := r.next()
-	if r.tracksForm && err == nil && !isFormOf(want, h, r.buf[from:r.at]) {
-		r.irregular = true
-	}
 	isFloat := h.kind == single || h.kind == double
 	if err != nil || !isFloat {
 		return h, err
@@ -157,23 +106,6 @@ func (r *reader) nextInteger(want reflect.Kind) (head, error) {
 		return head{kind: signed, bits: uint64(int64(f))}, nil
 	}
 	return h, nil
-}
-
-// isFormOf reports whether b, which has been read as h, is what the encoder writes for an integer of the given kind.
-func isFormOf(k reflect.Kind, h head, b []byte) bool {
-	if code := fixedCode(k); code != 0 {
-		return b[0] == code
-	}
-
-	// The other kinds have the shortest form, so the number must not fit in half as many bits.
-	half := 4 * (len(b) - 1)
-	switch h.kind {
-	case unsigned:
-		return len(b) == 1 || (h.bits > math.MaxInt8 && h.bits>>half != 0)
-	case signed:
-		return len(b) == 1 || int64(h.bits) < min(-32, int64(-1)<<(half-1))
-	}
-	return false
 }
 
 // float returns the number in h as a float64. ok is false if h is not a number or the conversion would be inexact.
@@ -194,13 +126,7 @@ func (h head) float() (f float64, ok bool) {
 // exact reports whether a float64 can represent n exactly.
 func exact(n uint64) bool { return bits.Len64(n)-bits.TrailingZeros64(n) <= 53 }
 
-func (c str) encode(w *writer, v reflect.Value) error {
-	w.text(v.String())
-	return nil
-}
-
 func (c str) decode(r *reader, v reflect.Value) error {
-	r.expect(text)
 	b, err := r.octets(c.typ)
 	if err == nil {
 		v.SetString(r.copyText(b))
@@ -218,7 +144,6 @@ func (w *writer) string(s string) error {
 }
 
 func (r *reader) string() (string, error) {
-	r.expect(text)
 	b, err := r.octets(reflect.TypeFor[string]())
 	return r.copyText(b), err
 }
@@ -245,13 +170,7 @@ func (r *reader) octets(t reflect.Type) ([]byte, error) {
 // timeID is the extension type of timestamps, -1.
 const timeID = 0xff
 
-func (timeCoder) encode(w *writer, v reflect.Value) error {
-	w.time(*address[time.Time](v))
-	return nil
-}
-
 func (timeCoder) decode(r *reader, v reflect.Value) error {
-	r.expect(extension)
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		return err
@@ -272,11 +191,7 @@ func (r *reader) time(h head) (t time.Time, ok bool) {
 	if h.kind != extension || h.id != -1 {
 		return t, false
 	}
-	t, ok = timeOf(r.bytes(h))
-	if r.tracksForm && !bytes.HasSuffix(r.buf[:r.at], appendTime(make([]byte, 0, 15), t)) {
-		r.irregular = true
-	}
-	return t, ok
+	return timeOf(r.bytes(h))
 }
 
 // isShortestTime reports whether b, the 8 bytes of a timestamp, is what appendTime writes for it.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"reflect"
 	"slices"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // table is the coder of a map.
@@ -14,12 +16,12 @@ type table struct {
 	spare     *item // cached from the previous call
 }
 
-func (k *state) table(t reflect.Type) *table {
-	kind := t.Key().Kind()
+func (k *state) table(t *typeinfo.Type) *table {
+	kind := t.Go.Key().Kind()
 	return &table{
-		typ:       t,
-		key:       k.coderFor(t.Key()),
-		elem:      k.coderFor(t.Elem()),
+		typ:       t.Go,
+		key:       k.coderFor(t.Go.Key(), t.Key),
+		elem:      k.coderFor(t.Go.Elem(), t.Elem),
 		checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array,
 	}
 }
@@ -120,16 +122,6 @@ func content(key []byte) []byte {
 	return key
 }
 
-// expectAfter notes if the key that has been read from the offset from on does not sort after the key last, which is nil
-// for the first key of a map. It returns the key that has been read.
-func (r *reader) expectAfter(last []byte, from int) []byte {
-	key := r.buf[from:r.at]
-	if r.irregular || (last != nil && bytes.Compare(content(last), content(key)) >= 0) {
-		r.irregular = true
-	}
-	return key
-}
-
 // distinct returns an error if two keys of an encoded map would decode as equal. The entries must be sorted by key.
 func (c *table) distinct(w *writer, all []entry) error {
 	kind := c.typ.Key().Kind()
@@ -184,14 +176,9 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 	}
 	m := reflect.MakeMapWithSize(c.typ, int(h.bits))
 	one := c.item()
-	var lastKey []byte
 	for range h.bits {
-		from := r.at
 		if err := c.key.decode(r, one.key); err != nil {
 			return err
-		}
-		if r.tracksForm {
-			lastKey = r.expectAfter(lastKey, from)
 		}
 		if err := c.elem.decode(r, one.value); err != nil {
 			return err
@@ -201,9 +188,6 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 		}
 		m.SetMapIndex(one.key, one.value)
 		one.clear()
-	}
-	if r.tracksForm && m.Len() != int(h.bits) {
-		r.irregular = true
 	}
 	c.spare = one
 	r.leave()

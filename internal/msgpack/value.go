@@ -22,7 +22,7 @@ func Value[T any](b []byte) (T, error) { return decodeValue[T](b, false) }
 func decodeValue[T any](b []byte, isMember bool) (T, error) {
 	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
 		var v T
-		if flat.readFlat(b, unsafe.Pointer(&v)) {
+		if flat.readFlat(b, unsafe.Pointer(&v), false) {
 			return v, nil
 		}
 	}
@@ -32,14 +32,8 @@ func decodeValue[T any](b []byte, isMember bool) (T, error) {
 func decodeWithState[T any](b []byte, isMember bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
-	k.reader.tracksForm = isMember
 	k.reader.keepsWidth = isMember
-	v, err = value[T](k, b)
-	if err != nil || !isMember || !k.reader.irregular {
-		return v, err
-	}
-	escaping := v // so that the other values do not allocate
-	return v, k.checkEncoding(reflect.ValueOf(&escaping).Elem(), b)
+	return value[T](k, b)
 }
 
 // RecordValue is like Value, for a record of a table. The stored fields in accepted are known, as if a tag omitted
@@ -60,17 +54,21 @@ func value[T any](k *state, b []byte) (v T, err error) {
 	if s.at == nil {
 		s.allocate()
 	}
-	if err = k.reader.read(b, s.root.coder, s.value); err == nil {
+	err = k.reader.read(b, s.root.coder, s.value)
+	if err == nil && k.reader.keepsWidth {
+		err = k.checkEncoding(s.root, s.value, b)
+	}
+	if err == nil {
 		v = *s.at
 	}
-	s.clear(k.reader.shared || k.reader.delegated)
+	s.clear(k.reader.shared || k.reader.delegated || k.writer.shared || k.writer.delegated)
 	return v, err
 }
 
 // AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method that may
 // retain its receiver.
 func AppendValue[T any](dst []byte, v T, mode Mode) (b []byte, err error) {
-	if flat := planFor(reflect.TypeFor[T]()).flat; flat != nil {
+	if flat := planFor(reflect.TypeFor[T]()).lossless; flat != nil {
 		if b := flat.appendFlat(dst, unsafe.Pointer(&v)); len(b)-len(dst) <= maxLength {
 			return b, nil
 		}

@@ -40,6 +40,7 @@ type output struct {
 	limit     int   // maximum encoded size
 	memory    int64 // the total that reader.charge will count
 	untyped   int   // number of enclosing interfaces; if positive, the value is decoded without its type
+	partial   int   // number of enclosing fields with the tag reside:"exported"
 }
 
 // visitKey identifies a pointer, map or slice for cycle detection.
@@ -52,7 +53,7 @@ type visitKey struct {
 // append appends the encoding of the top-level value v to dst.
 func (w *writer) append(dst []byte, root *root, v reflect.Value, mode Mode) ([]byte, error) {
 	w.isUsed = true
-	if err := root.check(w.kit, mode); err != nil {
+	if err := root.check(mode); err != nil {
 		return dst, err
 	}
 	w.mode = mode
@@ -82,6 +83,9 @@ func (w *writer) reset() {
 	w.names = w.names[:0]
 	w.output = output{}
 }
+
+// checksLosses reports whether a value that would be stored only in part is an error.
+func (w *writer) checksLosses() bool { return w.mode < Partial && w.partial == 0 }
 
 // enter increments the nesting depth before v is encoded, and leave decrements it. enter returns an error if the
 // output is too long, the nesting is too deep, or v is part of a cycle.
@@ -230,6 +234,13 @@ func appendDict(b []byte, n int) []byte {
 	return appendLong(b, codeDict16, n)
 }
 
+func appendList(b []byte, n int) []byte {
+	if n < 16 {
+		return append(b, codeFixedList|byte(n))
+	}
+	return appendLong(b, codeList16, n)
+}
+
 func appendText(b []byte, s string) []byte {
 	switch {
 	case len(s) < 32:
@@ -245,19 +256,10 @@ func appendText(b []byte, s string) []byte {
 func (w *writer) word(c byte, n uint64, width int) { w.buf = appendWord(w.buf, c, n, width) }
 func (w *writer) unsigned(n uint64)                { w.buf = appendUnsigned(w.buf, n) }
 func (w *writer) signed(n int64)                   { w.buf = appendSigned(w.buf, n) }
-func (w *writer) single(f float32)                 { w.word(codeFloat, uint64(math.Float32bits(f)), 4) }
 func (w *writer) double(f float64)                 { w.word(codeFloat+1, math.Float64bits(f), 8) }
 func (w *writer) dict(n int)                       { w.buf = appendDict(w.buf, n) }
 func (w *writer) text(s string)                    { w.buf = appendText(w.buf, s) }
-func (w *writer) time(t time.Time)                 { w.buf = appendTime(w.buf, t) }
-
-func (w *writer) list(n int) {
-	if n < 16 {
-		w.buf = append(w.buf, codeFixedList|byte(n))
-	} else {
-		w.buf = appendLong(w.buf, codeList16, n)
-	}
-}
+func (w *writer) list(n int)                       { w.buf = appendList(w.buf, n) }
 
 func (w *writer) octets(b []byte) {
 	if b == nil {

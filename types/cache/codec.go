@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A Codec encodes and decodes values for [Cache.Save] and [Cache.Restore]. Every types.Codec is one.
@@ -43,8 +44,11 @@ func (c *core) checkEncoding(ctx context.Context, hasCodec bool) error {
 	if err := checkKeyType(key); err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
-	if losses := marshal.Losses(value, "", true); !hasCodec && losses != nil {
-		return fmt.Errorf("%w: without the option Codec, %w", ErrOptions, msgpack.LossError(losses))
+	if hasCodec {
+		return nil
+	}
+	if err := msgpack.LossError(typeinfo.Msgpack.Of(value).Losses(typeinfo.Dropped | typeinfo.Untyped)); err != nil {
+		return fmt.Errorf("%w: without the option Codec, %w", ErrOptions, err)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // describeTypes returns the names of a cache's types, followed by a hash of their definitions.
@@ -36,7 +36,7 @@ func describeRenamed(key, value reflect.Type, names *strings.Replacer) string {
 // writeDefinition describes t and the types that it contains. The fields of a type that encodes itself do not matter.
 func writeDefinition(w io.Writer, t reflect.Type, seen map[reflect.Type]bool) {
 	_, _ = fmt.Fprintln(w, t, t.Kind())
-	if seen[t] || msgpack.HasMethods(t) {
+	if seen[t] || typeinfo.HasMethods(t) {
 		return
 	}
 	seen[t] = true

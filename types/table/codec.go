@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -43,7 +44,7 @@ func encodingMode(record reflect.Type, accepted []string) msgpack.Mode {
 	if len(accepted) == 0 {
 		return msgpack.Store
 	}
-	for _, loss := range marshal.Losses(record, "", false) {
+	for _, loss := range typeinfo.Msgpack.Of(record).Losses(typeinfo.Dropped).List {
 		isNamed := func(word string) bool {
 			return strings.HasPrefix(word+".", loss.Path+".") || strings.HasPrefix(loss.Path, word+".")
 		}

@@ -103,7 +103,7 @@ func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 		}
 	}
 	// Unlike nil, an empty result is a record.
-	return append([]byte{}, t.types.layout.KeepUnknown(normal, value, t.recode)...), nil
+	return append([]byte{}, t.types.layout.KeepUnedited(normal, value, t.recode)...), nil
 }
 
 // checkEdit applies the checks of the reside command to value, a new version of old. The decoder alone would pad or cut

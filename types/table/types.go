@@ -172,7 +172,8 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 		differences = append(differences, p)
 	}
 	differences = append(differences, l.CompareFields(state.schema.Types, unknown)...)
-	return slices.DeleteFunc(differences, t.types.accepts), undecodable
+	isHarmless := func(p layout.Problem) bool { return t.types.accepts(p) || (p.MayBeRenamedType && undecodable == nil) }
+	return slices.DeleteFunc(differences, isHarmless), undecodable
 }
 
 // maxProblems is the number of problems that Open describes.

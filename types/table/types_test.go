@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -188,6 +189,31 @@ func TestCompatibleChangesAreSilent(t *testing.T) {
 	age := int64(36)
 	require.Equal(t, &after{FullName: "ada", Age: &age, State: 2}, get(t, release(t, s, table.Options[*after]{})))
 	require.Empty(t, warnings())
+}
+
+// A severity has the texts of a slog.Level, except for that of errors.
+type severity slog.Level
+
+func (s severity) MarshalText() ([]byte, error) { return slog.Level(s).MarshalText() }
+
+func (s *severity) UnmarshalText(b []byte) error {
+	if string(b) == "ERROR" {
+		return errors.New("unknown severity")
+	}
+	return (*slog.Level)(s).UnmarshalText(b)
+}
+
+func TestRenamedGoTypeMustReadTheRecords(t *testing.T) {
+	type before struct{ Level slog.Level }
+	type after struct{ Level severity }
+	s := newStore(t, store.Options{})
+	put(t, s, before{slog.LevelWarn})
+	require.Equal(t, after{severity(slog.LevelWarn)}, get(t, release(t, s, table.Options[after]{})))
+
+	s = newStore(t, store.Options{})
+	put(t, s, before{slog.LevelWarn})
+	require.NoError(t, release(t, s, table.Options[before]{}).Set(t.Context(), 2, before{slog.LevelError}))
+	require.ErrorContains(t, openError[after](t, s, ""), "is stored as text:Level, but is now text:severity")
 }
 
 func TestTypeOfAnEmptyTableCanChange(t *testing.T) {

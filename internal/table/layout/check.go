@@ -95,7 +95,7 @@ func (w *walker) checkRecord(c Checker, record []byte) {
 			w.report(tokenOf(""), "the record has the type %s, which the given value does not fit", root.kindText())
 		}
 	case w.codec != codecMsgpack && w.codec != codecJSON: // only the codec can tell
-	case !w.isOneValue(record):
+	case !isOneValue(w.codec, record):
 		if w.codec == codecJSON || !isSequence(record) || !c.hasMethods {
 			w.report("codec", "the record is not in the table's codec, %s", w.codec)
 		}
@@ -145,13 +145,13 @@ func (w *walker) check(p *Part, value []byte, depth int) {
 		w.isNested = wasNested
 	case kindMap, kindList, "array":
 		elem := p.elemPart(kind)
-		for e := range w.entries(value) {
+		for e := range open(w.codec, value).entries {
 			w.checkKey(p.key, e, depth+1)
 			w.check(elem, e.value, depth+1)
 		}
 	case kindAny:
-		for e := range w.entries(value) {
-			if _, isContainer := openValue(w.codec, e.key); isContainer {
+		for e := range open(w.codec, value).entries {
+			if open(w.codec, e.key).kind != 0 {
 				w.report(tokenOf(p.path), "%s has a map whose key is a list or a map", w.subject(p))
 			}
 			w.check(p, e.value, depth+1)

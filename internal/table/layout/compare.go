@@ -3,9 +3,12 @@ package layout
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A Problem is a way in which a type can lose or misread data.
@@ -22,6 +25,9 @@ type Problem struct {
 	IsDroppedAlias bool
 	// IsSafe reports that a read is right or fails despite the problem, and that Update keeps the stored field.
 	IsSafe bool
+	// MayBeRenamedType reports that the stored and the new type have marshal methods, and that only their names are
+	// known to differ. The records tell whether the new type reads them.
+	MayBeRenamedType bool
 }
 
 // newProblem returns a problem whose last remedy is to accept it. otherRemedies is "", or ends with a conjunction.
@@ -65,7 +71,7 @@ func (l *Layout) CompareCodec(d *Description) (_ Problem, found bool) {
 		return Problem{}, false
 	}
 	for _, codec := range d.Codecs {
-		if codec != l.codec {
+		if codec != l.codec && (codec != codecBinary || l.codec != codecMsgpack || !readsBinary(l.root)) {
 			text := fmt.Sprintf("records are stored with the codec %s, but this type uses %s", codec, l.codec)
 			remedies := "restore the codec, or " + migrate + ", or, if the codec reads them, "
 			return newProblem(text, remedies, "codec="+l.codec), true
@@ -73,6 +79,9 @@ func (l *Layout) CompareCodec(d *Description) (_ Problem, found bool) {
 	}
 	return Problem{}, false
 }
+
+// readsBinary reports whether t, in MessagePack, also reads the output of MarshalBinary.
+func readsBinary(t *typeinfo.Type) bool { return t.IsInherited || typeinfo.IsUUID(t.Go) }
 
 // CompareFields returns the problems of reading the fields in d, which may be nil, and those at the given paths.
 func (l *Layout) CompareFields(d *Description, sampled []string) (problems []Problem) {
@@ -115,34 +124,37 @@ func (l *Layout) compareField(d *Description, path, kinds string) (_ Problem, fo
 		return l.missingField(d, n, missing)
 	}
 	stored := strings.Split(kinds, "|")
-	for _, kind := range stored {
-		if kind == "" || l.reads(n, kind) {
-			continue
-		}
-		text := fmt.Sprintf("%s is stored as %s, but is now %s", subject(path), kind, n.kind)
-		remedies := "restore its type, or " + migrate + ", or, if the new type reads all stored values, "
-		if slices.Contains(stored, n.kind) {
-			text = fmt.Sprintf("%s has been stored both as %s and as %s", subject(path), kind, n.kind)
-			remedies = "replace the records that this type does not read, and then "
-		}
-		return newProblem(text, remedies, tokenOf(path)+"="+n.kind), true
+	current := l.kind(n)
+	unread := slices.DeleteFunc(slices.Clone(stored), func(kind string) bool { return kind == "" || l.reads(n, kind) })
+	if len(unread) == 0 {
+		return Problem{}, false
 	}
-	return Problem{}, false
+
+	text := fmt.Sprintf("%s is stored as %s, but is now %s", subject(path), unread[0], current)
+	remedies := "restore its type, or " + migrate + ", or, if the new type reads all stored values, "
+	if slices.Contains(stored, current) {
+		text = fmt.Sprintf("%s has been stored both as %s and as %s", subject(path), unread[0], current)
+		remedies = "replace the records that this type does not read, and then "
+	}
+	p := newProblem(text, remedies, tokenOf(path)+"="+current)
+	hasOtherMethod := func(kind string) bool { return !strings.HasPrefix(kind, string(n.Method())+":") }
+	p.MayBeRenamedType = !slices.ContainsFunc(unread, hasOtherMethod)
+	return p, true
 }
 
 // missingField returns the problem of a stored field that the struct n lacks.
-func (l *Layout) missingField(d *Description, n *node, path string) (_ Problem, found bool) {
+func (l *Layout) missingField(d *Description, n *typeinfo.Type, path string) (_ Problem, found bool) {
 	all := steps(path)
 	name := unescape(all[len(all)-1])
 
 	// A program may add the tag json:"-" only to hide a field from its clients.
-	if l.codec == codecMsgpack && l.excludes(n, name) {
+	if l.codec == codecMsgpack && n.Excludes(name) {
 		return Problem{}, false
 	}
 	text := fmt.Sprintf("%s is stored, but %s lacks it, so Set erases it", subject(path), l.typ)
 	if f := l.renamedField(d, n, name); f != nil {
 		remedies := fmt.Sprintf("give the field %s its tag msgpack:\",alias:%s\" again, or, if every record has been "+
-			"written with the new name, ", escape(f.name), name)
+			"written with the new name, ", escape(f.Written), name)
 		p := newProblem(text, remedies, path)
 		p.IsDroppedAlias = true
 		return p, true
@@ -158,28 +170,28 @@ func (l *Layout) missingField(d *Description, n *node, path string) (_ Problem, 
 	return p, true
 }
 
-// resolve returns the node at path. If a struct lacks a field, it returns that struct, and the path of the field as
+// resolve returns the type at path. If a struct lacks a field, it returns that struct, and the path of the field as
 // missing. ok is false if the path leads into a part that has another kind now.
-func (l *Layout) resolve(path string) (n *node, missing string, ok bool) {
+func (l *Layout) resolve(path string) (n *typeinfo.Type, missing string, ok bool) {
 	n = l.root
 	walked := ""
 	for _, step := range steps(path) {
 		switch {
 		case step == elemStep:
-			n = n.elem
+			n = n.Elem
 			walked += step
 		case step == keyStep:
-			n = n.key
+			n = n.Key
 			walked += step
-		case n.names == nil:
+		case n.Names == nil:
 			n = nil
 		default:
 			walked = join(walked, string(unescape(step)))
-			f := l.find(n, unescape(step))
+			f := n.Find(unescape(step))
 			if f == nil {
 				return n, walked, true
 			}
-			n = f.node
+			n = f.Type
 		}
 		if n == nil {
 			return nil, "", false
@@ -189,20 +201,31 @@ func (l *Layout) resolve(path string) (n *node, missing string, ok bool) {
 }
 
 // reads reports whether each value of the stored kind is decoded to an equal value of n.
-func (l *Layout) reads(n *node, stored string) bool {
+func (l *Layout) reads(n *typeinfo.Type, stored string) bool {
+	kind := l.kind(n)
+
+	// MessagePack reads a number or a bool that was stored before its type gained marshal methods.
+	plain := kind
+	if l.codec == codecMsgpack && n.Method() != typeinfo.MsgpackMethod && n.Go.Kind() <= reflect.Float64 {
+		plain = scalarKind(n.Go)
+	}
 	switch {
-	case stored == n.kind, widens(stored, n.kind), stored == n.bareKind, widens(stored, n.bareKind):
+	case stored == kind, stored == plain, widens(stored, plain):
 		return true
-	case n.kind == "json:RawMessage": // release e8c63f24 has another name for it under Go 1.27
+	case n.Unused != "" && (stored == string(n.Unused) || stored == string(n.Unused)+":"+storedName(n.Go)):
+		return true // earlier releases describe the type by that method
+	case l.codec == codecMsgpack && typeinfo.IsUUID(n.Go):
+		return stored == "bytes16" || stored == "binary:UUID" || stored == codecBinary
+	case kind == "json:RawMessage": // release e8c63f24 has another name for it under Go 1.27
 		return stored == "json:Value"
-	case n.kind == kindList:
+	case kind == kindList:
 		return l.isSelfDescribing() && strings.HasPrefix(stored, "array")
-	case n.kind == kindAny: // JSON would round a large integer
+	case kind == kindAny: // JSON would round a large integer
 		return l.codec == codecMsgpack
 	}
 	isText := func(kind string) bool { return kind == kindString || kind == kindBytes }
 	isVerbatim := l.codec == codecMsgpack || l.codec == codecPlain
-	return isVerbatim && isText(n.kind) && (isText(stored) || strings.HasPrefix(stored, kindBytes))
+	return isVerbatim && isText(kind) && (isText(stored) || strings.HasPrefix(stored, kindBytes))
 }
 
 // widens reports whether from and to are kinds of numbers, and to can represent each value of from.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A Description describes the types with which a table's records have been written. It is a part of the stored schema.
@@ -100,22 +102,22 @@ func unescape(step string) []byte {
 func (l *Layout) flatten() {
 	type visit struct {
 		path  string
-		node  *node
-		outer []*node
+		node  *typeinfo.Type
+		outer []*typeinfo.Type
 	}
 	l.kinds = map[string]string{}
 	l.aliases = map[string]string{}
 	l.notes = map[string]string{}
 	for queue := []visit{{"", l.root, nil}}; len(queue) > 0 && len(l.kinds) < maxPaths; queue = queue[1:] {
 		v := queue[0]
-		l.kinds[v.path] = v.node.kind
-		if v.node.isOpen {
+		l.kinds[v.path] = l.kind(v.node)
+		if v.node.IsOpen {
 			l.notes[v.path] = noteOpen
 		}
-		if l.codec == codecJSON && v.node.typ == reflect.TypeFor[json.Number]() {
+		if l.codec == codecJSON && v.node.Go == reflect.TypeFor[json.Number]() {
 			l.notes[v.path] = noteNumber
 		}
-		if v.node.typ == reflect.TypeFor[quoted]() {
+		if v.node.Go == reflect.TypeFor[typeinfo.Quoted]() {
 			l.notes[v.path] = noteQuoted
 		}
 		if slices.Contains(v.outer, v.node) {
@@ -123,18 +125,18 @@ func (l *Layout) flatten() {
 		}
 
 		outer := append(slices.Clip(v.outer), v.node)
-		if v.node.key != nil {
-			queue = append(queue, visit{v.path + keyStep, v.node.key, outer})
+		if v.node.Key != nil {
+			queue = append(queue, visit{v.path + keyStep, v.node.Key, outer})
 		}
-		if v.node.elem != nil {
-			queue = append(queue, visit{v.path + elemStep, v.node.elem, outer})
+		if v.node.Elem != nil {
+			queue = append(queue, visit{v.path + elemStep, v.node.Elem, outer})
 		}
-		for _, f := range v.node.fields {
-			queue = append(queue, visit{join(v.path, f.name), f.node, outer})
+		for _, f := range v.node.Fields {
+			queue = append(queue, visit{join(v.path, f.Name), f.Type, outer})
 		}
-		for name, f := range v.node.names {
-			if name != f.name {
-				l.aliases[join(v.path, f.name)] = escape(name)
+		for _, f := range v.node.All {
+			if f.Name != f.Written {
+				l.aliases[join(v.path, f.Written)] = escape(f.Name)
 			}
 		}
 	}
@@ -143,7 +145,7 @@ func (l *Layout) flatten() {
 // Fingerprint identifies the record type together with the given names of the key's fields. Stored
 // fingerprints must keep their meaning, so it ignores aliases; see Problem.IsDroppedAlias.
 func (l *Layout) Fingerprint(key []string) string {
-	text := fmt.Sprint(l.codec, indirect(l.typ).Name(), key, l.kinds) // fmt sorts the map
+	text := fmt.Sprint(l.codec, typeinfo.Indirect(l.typ).Name(), key, l.kinds) // fmt sorts the map
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text)))
 }
 
@@ -249,7 +251,7 @@ func (d *Description) WithAliases(l *Layout) *Description {
 
 // renamedField returns the field of n, a struct of l, that an earlier release has given the alias name, or nil. d may
 // be nil.
-func (l *Layout) renamedField(d *Description, n *node, name []byte) *field {
+func (l *Layout) renamedField(d *Description, n *typeinfo.Type, name []byte) *typeinfo.Field {
 	if d == nil {
 		return nil
 	}
@@ -259,7 +261,7 @@ func (l *Layout) renamedField(d *Description, n *node, name []byte) *field {
 		if outer != n || missing != "" || d.Aliases[path] != escape(string(name)) {
 			continue
 		}
-		if f := l.find(n, unescape(path[dot+1:])); f != nil {
+		if f := n.Find(unescape(path[dot+1:])); f != nil {
 			return f
 		}
 	}
@@ -281,12 +283,12 @@ func (l *Layout) WithLaterNames(d *Description) *Layout {
 		again = false
 		for path, alias := range d.Aliases {
 			outer, name, _ := later.resolve(path)
-			if outer == nil || outer.names == nil || name != path {
+			if outer == nil || outer.Names == nil || name != path {
 				continue
 			}
 			last := steps(path)[len(steps(path))-1]
-			if f := outer.names[string(unescape(alias))]; f != nil && !later.excludes(outer, unescape(last)) {
-				outer.names[string(unescape(last))] = f
+			if f := outer.Names[string(unescape(alias))]; f != nil && !outer.Excludes(unescape(last)) {
+				outer.Names[string(unescape(last))] = f
 				again = true
 				found = true
 			}

@@ -2,14 +2,13 @@ package layout
 
 import (
 	"bytes"
+	"encoding/json"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
 // This file takes the maps and arrays of MessagePack and JSON apart, and puts them together.
-
-// maxDepth is the nesting depth up to which records are examined. Each level scans its values again.
-const maxDepth = 32
 
 // An entry is an entry of an encoded map, or an element of an encoded array.
 type entry struct {
@@ -17,103 +16,81 @@ type entry struct {
 	key, value []byte // encoded; an element has no key
 }
 
-// A cursor reads the entries of a map or an array.
-type cursor struct {
-	rest   []byte
-	left   int // the number of entries; unused for JSON
-	isMap  bool
+// A container is an encoded map or array. The zero value stands for any other value, and has no entries.
+type container struct {
+	kind   msgpack.Kind // Map or Array
 	isJSON bool
+	body   []byte // in MessagePack, without the header
+	n      int    // the number of entries in MessagePack
 }
 
-// open returns a cursor for value. ok is false unless n is a container, and value has its form.
-func (l *Layout) open(n *node, value []byte) (c cursor, ok bool) {
-	wantsMap := n.names != nil || n.key != nil
-	if !wantsMap && n.elem == nil {
-		return c, false
+// open returns the container for a value in MessagePack or JSON.
+func open(codec string, value []byte) container {
+	if codec == codecJSON {
+		switch value = bytes.TrimSpace(value); {
+		case bytes.HasPrefix(value, []byte("{")):
+			return container{kind: msgpack.Map, isJSON: true, body: value}
+		case bytes.HasPrefix(value, []byte("[")):
+			return container{kind: msgpack.Array, isJSON: true, body: value}
+		}
+		return container{}
 	}
-	c, ok = openValue(l.codec, value)
-	return c, ok && c.isMap == wantsMap
+	kind, n, rest := msgpack.CutHeader(value)
+	return container{kind: kind, body: rest, n: n}
 }
 
-// openValue returns a cursor for a value in MessagePack or JSON. ok is false unless that is a map or an array.
-func openValue(codec string, value []byte) (c cursor, ok bool) {
-	if codec != codecJSON {
-		c.left, c.isMap, c.rest, ok = msgpack.CutHeader(value)
-		return c, ok
-	}
-	value = bytes.TrimLeft(value, " \t\r\n")
-	if len(value) == 0 || (value[0] != '[' && value[0] != '{') {
-		return c, false
-	}
-	return cursor{rest: value[1:], isMap: value[0] == '{', isJSON: true}, true
-}
-
-// next returns the next entry. ok is false at the end.
-func (c *cursor) next() (e entry, ok bool) {
+// entries is an iterator over the entries of c.
+func (c container) entries(yield func(entry) bool) {
 	if c.isJSON {
-		if c.isMap {
-			e.key, c.rest = CutJSON(c.rest)
+		for key, value := range marshal.SplitJSON(c.body) {
+			name, _ := marshal.UnquoteJSON(key) // a malformed name matches no field
+			if !yield(entry{name, key, value}) {
+				return
+			}
 		}
-		e.value, c.rest = CutJSON(c.rest)
-		if e.key != nil {
-			e.name = unquoteJSON(e.key)
+		return
+	}
+	rest := c.body
+	for range c.n {
+		var e entry
+		if c.kind == msgpack.Map {
+			e.key, rest = msgpack.CutValue(rest)
+			e.name = msgpack.TextOf(e.key)
 		}
-		return e, e.value != nil
+		e.value, rest = msgpack.CutValue(rest)
+		if e.value == nil || !yield(e) {
+			return
+		}
 	}
-
-	if c.left == 0 {
-		return e, false
-	}
-	c.left--
-	if c.isMap {
-		e.key, c.rest = msgpack.CutValue(c.rest)
-		e.name = msgpack.TextOf(e.key)
-	}
-	e.value, c.rest = msgpack.CutValue(c.rest)
-	return e, e.value != nil
 }
 
-// all returns the remaining entries.
-func (c *cursor) all() (entries []entry) {
-	for e, ok := c.next(); ok; e, ok = c.next() {
-		entries = append(entries, e)
-	}
-	return entries
-}
-
-// join returns a value of the form that c reads, with the given entries.
-func (c *cursor) join(entries []entry) []byte {
+// join returns a value of the form of c, with the given entries.
+func (c container) join(entries []entry) []byte {
 	if !c.isJSON {
-		b := msgpack.AppendHeader(nil, len(entries), c.isMap)
+		b := msgpack.AppendHeader(nil, len(entries), c.kind == msgpack.Map)
 		for _, e := range entries {
 			b = append(append(b, e.key...), e.value...)
 		}
 		return b
 	}
 
-	brackets := "[]"
-	if c.isMap {
-		brackets = "{}"
-	}
-	b := []byte{brackets[0]}
+	b := []byte{c.body[0]}
 	for i, e := range entries {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		if c.isMap {
+		if c.kind == msgpack.Map {
 			b = append(append(b, e.key...), ':')
 		}
 		b = append(b, e.value...)
 	}
-	return append(b, brackets[1])
+	return append(b, c.body[len(c.body)-1])
 }
 
-// isOneValue reports whether a cursor can read record. A marshal method for MessagePack can write several values in the
-// place of one, which shifts the entries that follow.
-func (l *Layout) isOneValue(record []byte) bool {
-	if l.codec != codecMsgpack {
-		return l.codec == codecJSON
+// isOneValue reports whether record is a value in MessagePack or JSON.
+func isOneValue(codec string, record []byte) bool {
+	if codec == codecJSON {
+		return json.Valid(record)
 	}
-	value, rest := msgpack.CutValue(record)
-	return value != nil && len(rest) == 0
+	return codec == codecMsgpack && msgpack.IsOneValue(record)
 }

@@ -106,7 +106,7 @@ func (w *walker) fitsBytes(it msgpack.Item, value []byte, size int) bool {
 		_, err := base64.StdEncoding.AppendDecode(nil, it.Data)
 		return size == 0 && err == nil
 	}
-	for e := range w.entries(value) {
+	for e := range open(w.codec, value).entries {
 		if !fitsUint(w.item(e.value), 8) {
 			return false
 		}

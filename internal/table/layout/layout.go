@@ -1,20 +1,23 @@
 // Package layout describes how a codec stores a record type, and compares that with the records of other types.
 //
-// A [Layout] is a tree of the type's fields, under their stored names. A table stores the layouts of all its writers as
-// one [Description]. The package knows the rules of MessagePack and JSON. For any other codec, and for a record type
-// with marshal methods, it assumes that the exported fields are stored under their Go names.
+// A [Layout] names the kind of each part of a type, by the path of its stored name. A table stores the layouts of all its
+// writers as one [Description]. The package knows MessagePack and JSON. For any other codec, and for a record type with
+// marshal methods, it assumes that the exported fields are stored under their Go names.
 package layout
 
 import (
 	"encoding"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // The names of the built-in encodings. They are stored.
@@ -25,7 +28,7 @@ const (
 	codecBinary  = "binary" // the output of the record's MarshalBinary
 )
 
-// The kinds of nodes that have no size or name. They are stored.
+// The kinds of parts that have no size or name. They are stored.
 const (
 	kindAny    = "any"
 	kindBytes  = "bytes"
@@ -43,53 +46,12 @@ type Layout struct {
 
 	typ      reflect.Type
 	codec    string
-	root     *node
-	presumed bool // the stored names are unknown, so the nodes have the Go names of the exported fields
+	root     *typeinfo.Type
+	presumed bool // the stored names are unknown, so the root has the Go names of the exported fields
 
 	kinds   map[string]string // by path; see Description.Fields
 	aliases map[string]string // see Description.Aliases
 	notes   map[string]string // see Description.Notes
-}
-
-// A node describes a type, or the type that a pointer refers to. Recursive types form cycles.
-type node struct {
-	typ       reflect.Type
-	kind      string
-	bareKind  string            // of a number or bool with marshal methods: the kind that it has without them
-	key, elem *node             // of a map; a list has only elem
-	fields    []*field          // of a struct: those that are written, in their order
-	names     map[string]*field // of a struct: by each name that is decoded
-	excluded  []string          // of a struct: the names of the fields that a tag omits
-	isOpen    bool              // of a struct in JSON: an embedded map or raw value holds all other names
-}
-
-// A field is a field of a struct.
-type field struct {
-	name string // as it is written
-	node *node
-}
-
-// find returns the field of n that is decoded from the given name, or nil.
-func (l *Layout) find(n *node, name []byte) *field {
-	if f := n.names[string(name)]; f != nil || l.codec != codecJSON {
-		return f
-	}
-	for _, f := range n.fields {
-		if strings.EqualFold(f.name, string(name)) {
-			return f
-		}
-	}
-	return nil
-}
-
-// excludes reports whether a tag omits the field of n with the given name.
-func (l *Layout) excludes(n *node, name []byte) bool {
-	for _, excluded := range n.excluded {
-		if excluded == string(name) || (l.codec == codecJSON && strings.EqualFold(excluded, string(name))) {
-			return true
-		}
-	}
-	return false
 }
 
 type cacheKey struct{ record, codec reflect.Type }
@@ -118,14 +80,14 @@ func codecName(record, codec reflect.Type) string {
 	if codec == nil {
 		return defaultCodecName(record)
 	}
-	codec = indirect(codec)
+	codec = typeinfo.Indirect(codec)
 	name, _, _ := strings.Cut(codec.String(), "[")
 	if codec.PkgPath() != typesPackage {
 		return name
 	}
 
-	value := indirect(record)
-	isJSONInText := value.Kind() == reflect.Struct && !has[encoding.TextMarshaler](value)
+	value := typeinfo.Indirect(record)
+	isJSONInText := value.Kind() == reflect.Struct && !typeinfo.Has[encoding.TextMarshaler](value)
 	switch {
 	case name == "types.Strict":
 		return defaultCodecName(record)
@@ -135,27 +97,14 @@ func codecName(record, codec reflect.Type) string {
 	return name
 }
 
-// defaultCodecName follows the choice of package types.
 func defaultCodecName(t reflect.Type) string {
-	switch {
-	case t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) && has[encoding.BinaryUnmarshaler](t):
+	switch format := marshal.FormatOf(t); {
+	case format == marshal.Binary, format == marshal.Time:
 		return codecBinary
 	case scalarKind(t) != "":
 		return codecPlain
 	}
 	return codecMsgpack
-}
-
-// has reports whether a pointer to t implements I.
-func has[I any](t reflect.Type) bool { return reflect.PointerTo(t).Implements(reflect.TypeFor[I]()) }
-
-// indirect returns the type that t refers to through any number of pointers.
-func indirect(t reflect.Type) reflect.Type {
-	// The bound is for a pointer type that refers to itself.
-	for i := 0; t.Kind() == reflect.Pointer && i < maxDepth; i++ {
-		t = t.Elem()
-	}
-	return t
 }
 
 // scalarKind returns the kind of a string, a byte slice, a bool or a number, and "" for other types.
@@ -173,37 +122,44 @@ func scalarKind(t reflect.Type) string {
 	return ""
 }
 
-// A builder builds the nodes of a layout.
-type builder struct {
-	*Layout
-	nodes map[reflect.Type]*node
-}
-
 func build(t reflect.Type, codec string) *Layout {
 	l := &Layout{typ: t, codec: codec}
-	b := builder{l, map[reflect.Type]*node{}}
 	switch codec {
 	case codecPlain:
-		l.root = &node{kind: scalarKind(t)}
+		l.root = &typeinfo.Type{Go: t}
 	case codecBinary:
-		l.root = new(node)
-		b.setMethods(l.root, t, msgpack.Form{Methods: codecBinary}, "")
-	case codecMsgpack, codecJSON:
-		l.root = b.node(t, "")
+		l.root = &typeinfo.Type{Go: t, Write: typeinfo.BinaryMethod}
+	case codecMsgpack:
+		l.root = typeinfo.Msgpack.New(t)
+	case codecJSON:
+		l.root = typeinfo.JSON.New(t)
 	default:
+		l.root = typeinfo.Go.New(t)
 		l.presumed = true
-		l.Fallible = true
-		l.root = b.node(t, "")
 	}
+	l.Fallible = l.presumed || codec == codecBinary || slices.ContainsFunc(l.root.Parts, l.isFallible)
 
-	if indirect(t).Kind() == reflect.Struct && l.root.names == nil && !l.presumed {
-		goFields := build(t, "").root
-		l.root.fields = goFields.fields
-		l.root.names = goFields.names
+	if l.root.Go.Kind() == reflect.Struct && l.root.Names == nil && !l.presumed {
+		withGoFields := *typeinfo.Go.New(t)
+		withGoFields.Write = l.root.Method()
+		l.root = &withGoFields
 		l.presumed = true
 	}
 	l.flatten()
 	return l
+}
+
+// isFallible reports whether an encoded value of t may be unreadable.
+func (l *Layout) isFallible(t *typeinfo.Type) bool {
+	if t.Method() != "" || t.Go.Kind() == reflect.Interface { // the dynamic type may have marshal methods
+		return true
+	}
+	return l.codec == codecJSON && t.Names != nil && slices.ContainsFunc(reflect.VisibleFields(t.Go), isUnexportedPointer)
+}
+
+// isUnexportedPointer reports whether f is an embedded field that encoding/json cannot allocate.
+func isUnexportedPointer(f reflect.StructField) bool {
+	return f.Anonymous && f.Type.Kind() == reflect.Pointer && !f.IsExported()
 }
 
 // isSelfDescribing reports whether the records are in MessagePack or JSON, with the names of the layout's fields.
@@ -211,91 +167,33 @@ func (l *Layout) isSelfDescribing() bool {
 	return !l.presumed && (l.codec == codecMsgpack || l.codec == codecJSON)
 }
 
-// node returns the node of t, which first occurs at the given path.
-func (b builder) node(t reflect.Type, path string) *node {
-	t = indirect(t)
-	if n := b.nodes[t]; n != nil {
-		return n
-	}
-	n := &node{typ: t, kind: scalarKind(t)}
-	b.nodes[t] = n
-	if t == reflect.TypeFor[time.Time]() {
-		n.kind = kindTime
-		return n
-	}
-	if t.Kind() == reflect.Interface {
-		n.kind = kindAny
-		b.Fallible = true // the dynamic type may have marshal methods
-		return n
-	}
-
-	form := b.formOf(t)
-	if form.Methods != "" {
-		b.setMethods(n, t, form, path)
-		return n
-	}
-	if n.kind != "" {
-		return n
-	}
-	switch t.Kind() {
-	case reflect.Slice:
-		n.kind = kindList
-		n.elem = b.node(t.Elem(), path+elemStep)
-	case reflect.Array:
-		n.kind = "array" + strconv.Itoa(t.Len())
-		if t.Elem().Kind() == reflect.Uint8 {
-			n.kind = kindBytes + strconv.Itoa(t.Len())
-			break
+// kind returns the stored name for the form of t.
+func (l *Layout) kind(t *typeinfo.Type) string {
+	switch kind := t.Go.Kind(); {
+	case t.Method() != "" && t == l.root: // a program may rename the record type
+		return string(t.Method())
+	case t.Method() != "":
+		return string(t.Method()) + ":" + storedName(t.Go)
+	case t.Go == reflect.TypeFor[time.Time]():
+		return kindTime
+	case scalarKind(t.Go) != "":
+		return scalarKind(t.Go)
+	case kind == reflect.Interface:
+		return kindAny
+	case kind == reflect.Slice:
+		return kindList
+	case kind == reflect.Array && t.Elem == nil:
+		return kindBytes + strconv.Itoa(t.Go.Len())
+	case kind == reflect.Array:
+		return "array" + strconv.Itoa(t.Go.Len())
+	case t.AsArray:
+		var names []string
+		for _, f := range t.Fields {
+			names = append(names, escape(f.Name))
 		}
-		n.elem = b.node(t.Elem(), path+elemStep)
-	case reflect.Map:
-		n.kind = kindMap
-		n.key = b.node(t.Key(), path+keyStep)
-		n.elem = b.node(t.Elem(), path+elemStep)
-	case reflect.Struct:
-		b.setFields(n, t, form, path)
-	default:
-		n.kind = t.Kind().String()
+		return kindStruct + ":" + strings.Join(names, "+")
 	}
-	return n
-}
-
-// formOf returns the form of t in the layout's encoding.
-func (b builder) formOf(t reflect.Type) msgpack.Form {
-	switch b.codec {
-	case codecMsgpack:
-		return msgpack.FormOf(t)
-	case codecJSON:
-		return jsonForm(t)
-	}
-	return goForm(t)
-}
-
-// goForm returns the presumed form of t under an unknown codec.
-func goForm(t reflect.Type) (form msgpack.Form) {
-	if t.Kind() != reflect.Struct {
-		return form
-	}
-	for _, f := range reflect.VisibleFields(t) {
-		isInlined := f.Anonymous && indirect(f.Type).Kind() == reflect.Struct
-		if f.IsExported() && !isInlined {
-			form.Fields = append(form.Fields, msgpack.StructField{Name: f.Name, Written: f.Name, Type: f.Type})
-		}
-	}
-	return form
-}
-
-// setMethods completes the node of a type that encodes itself. Only its name can tell it from other such types.
-func (b builder) setMethods(n *node, t reflect.Type, form msgpack.Form, path string) {
-	if b.codec == codecMsgpack && form.Methods != codecMsgpack && t.Kind() <= reflect.Float64 {
-		n.bareKind = n.kind
-	}
-	n.kind = form.Methods
-	if path != "" { // a program may rename the record type
-		n.kind += ":" + storedName(t)
-	}
-
-	b.Fallible = true
+	return t.Go.Kind().String()
 }
 
 // storedName returns the name of t without its type arguments.
@@ -305,29 +203,6 @@ func storedName(t reflect.Type) string {
 	}
 	name, _, _ := strings.Cut(t.Name(), "[")
 	return name
-}
-
-// setFields completes the node of the struct t.
-func (b builder) setFields(n *node, t reflect.Type, form msgpack.Form, path string) {
-	n.kind = kindStruct
-	n.names = map[string]*field{}
-	var names []string
-	for _, f := range form.Fields {
-		n.names[f.Name] = &field{f.Name, b.node(f.Type, join(path, f.Name))}
-		n.fields = append(n.fields, n.names[f.Name])
-		names = append(names, escape(f.Name))
-	}
-	for _, f := range form.Others {
-		n.names[f.Name] = &field{f.Written, b.node(f.Type, join(path, f.Written))}
-	}
-	if form.AsArray {
-		n.kind += ":" + strings.Join(names, "+")
-	}
-	n.excluded = form.Excluded
-	n.isOpen = b.codec == codecJSON && hasFallback(t)
-	if b.codec == codecJSON && embedsUnexportedPointer(t) {
-		b.Fallible = true
-	}
 }
 
 // AcceptedFields returns the stored fields that the type lacks, among those with the given paths.
@@ -341,7 +216,7 @@ func (l *Layout) AcceptedFields(paths []string) (fields map[msgpack.FieldName]bo
 			fields = map[msgpack.FieldName]bool{}
 		}
 		all := steps(missing)
-		fields[msgpack.FieldName{Struct: outer.typ, Name: string(unescape(all[len(all)-1]))}] = true
+		fields[msgpack.FieldName{Struct: outer.Go, Name: string(unescape(all[len(all)-1]))}] = true
 	}
 	return fields
 }

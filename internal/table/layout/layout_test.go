@@ -129,6 +129,27 @@ func TestCompareFields(t *testing.T) {
 	}
 }
 
+type event struct {
+	time.Time
+	Name string
+}
+
+// Earlier releases have not stored such an event, but have described it by its inherited method.
+func TestEarlierFormsAreRead(t *testing.T) {
+	stored := &layout.Description{Codecs: []string{"msgpack"}, Fields: map[string]string{"": "struct", "F": "binary:event"}}
+	require.Empty(t, defaultLayout[of[event]]().CompareFields(stored, nil))
+	stored.Fields["F"] = "binary:UUID"
+	require.Empty(t, defaultLayout[of[uuid.UUID]]().CompareFields(stored, nil))
+	require.NotEmpty(t, defaultLayout[of[event]]().CompareFields(stored, nil))
+
+	stored = &layout.Description{Codecs: []string{"binary"}, Fields: map[string]string{"": "binary", "Name": "string"}}
+	require.Empty(t, defaultLayout[event]().CompareFields(stored, nil))
+	_, differs := defaultLayout[event]().CompareCodec(stored)
+	require.False(t, differs)
+	_, differs = defaultLayout[Base]().CompareCodec(stored)
+	require.True(t, differs)
+}
+
 // A money has its amount only in JSON.
 type money struct {
 	Currency string
@@ -291,7 +312,10 @@ func FuzzRecord(f *testing.F) {
 			}
 			encoded, err := codec.Append(nil, value)
 			require.NoError(t, err)
-			merged := l.KeepUnknown(encoded, stored, func([]byte) ([]byte, error) { return encoded, nil })
+			merged := l.KeepUnedited(encoded, stored, func(b []byte) ([]byte, error) {
+				v, _ := codec.Decode(b)
+				return codec.Append(nil, v)
+			})
 			got, err := codec.Decode(merged)
 			require.NoError(t, err)
 			require.Equal(t, value, got)

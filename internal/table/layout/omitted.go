@@ -23,8 +23,7 @@ const maxFailedPairs = 100
 func (c Checker) CheckOmitted(old, changed []byte) error {
 	for _, codec := range c.codecs {
 		w := walker{codec: codec}
-		isSelfDescribing := codec == codecMsgpack || codec == codecJSON
-		if old == nil || !isSelfDescribing || !w.isOneValue(old) || !w.isOneValue(changed) {
+		if !isOneValue(codec, old) || !isOneValue(codec, changed) {
 			continue
 		}
 		if path := w.omitted(c.root, old, changed, 0); path != "" {
@@ -50,11 +49,11 @@ func (w *walker) omitted(p *Part, old, changed []byte, depth int) string {
 		before := w.fields(kind, old)
 		return w.omittedField(p.describingPart(kind, before), before, w.fields(kind, changed), depth+1)
 	case name == kindMap && p.elemPart(kind).mayHaveFields():
-		return w.omittedInMap(p.elemPart(kind), w.entries(old), w.entries(changed), depth+1)
+		return w.omittedInMap(p.elemPart(kind), open(w.codec, old).entries, open(w.codec, changed).entries, depth+1)
 	case (name == kindList || name == "array") && p.elemPart(kind).mayHaveFields():
 		return w.omittedInList(p.elemPart(kind), w.values(old), w.values(changed), depth+1)
 	case p.fields != nil && it.Kind == msgpack.Map: // a record with marshal methods, whose names are unknown
-		return w.omittedField(nil, w.entries(old), w.entries(changed), depth+1)
+		return w.omittedField(nil, open(w.codec, old).entries, open(w.codec, changed).entries, depth+1)
 	}
 	return ""
 }
@@ -70,7 +69,7 @@ func (p *Part) mayHaveFields() bool {
 // values returns the elements of a list.
 func (w *walker) values(list []byte) [][]byte {
 	values := make([][]byte, 0, w.length(list))
-	for e := range w.entries(list) {
+	for e := range open(w.codec, list).entries {
 		values = append(values, e.value)
 	}
 	return values
@@ -168,7 +167,7 @@ func (w *walker) similarPairs(before, after [][]byte, removed, added []int) (pai
 	const several = -1
 	owners := map[string]int{}
 	for _, i := range removed {
-		for e := range w.entries(before[i]) {
+		for e := range open(w.codec, before[i]).entries {
 			text := w.normalize(e.key) + w.normalize(e.value)
 			if _, ok := owners[text]; ok {
 				owners[text] = several
@@ -181,7 +180,7 @@ func (w *walker) similarPairs(before, after [][]byte, removed, added []int) (pai
 	var candidates []pair
 	for _, j := range added {
 		shared := map[int]int{}
-		for e := range w.entries(after[j]) {
+		for e := range open(w.codec, after[j]).entries {
 			if i, ok := owners[w.normalize(e.key)+w.normalize(e.value)]; ok && i != several {
 				shared[i]++
 			}

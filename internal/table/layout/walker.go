@@ -2,11 +2,11 @@ package layout
 
 import (
 	"bytes"
-	"encoding/json"
 	"iter"
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 )
 
@@ -16,14 +16,6 @@ type walker struct {
 	mismatches []Problem
 	isNested   bool // the current value is within another of its type
 	failures   int  // see maxFailedPairs
-}
-
-func (w *walker) isOneValue(record []byte) bool {
-	if w.codec == codecJSON {
-		return json.Valid(record)
-	}
-	value, rest := msgpack.CutValue(record)
-	return value != nil && len(rest) == 0
 }
 
 // item returns the first item of value.
@@ -39,7 +31,8 @@ func (w *walker) item(value []byte) msgpack.Item {
 	case 't', 'f':
 		return msgpack.Item{Kind: msgpack.Bool}
 	case '"':
-		return msgpack.Item{Kind: msgpack.String, Data: unquoteJSON(value)}
+		text, _ := marshal.UnquoteJSON(value) // the decoder replaces an invalid character too
+		return msgpack.Item{Kind: msgpack.String, Data: text}
 	case '[':
 		return msgpack.Item{Kind: msgpack.Array}
 	case '{':
@@ -54,24 +47,9 @@ func (w *walker) item(value []byte) msgpack.Item {
 	return msgpack.Item{Kind: msgpack.Float64}
 }
 
-// entries returns an iterator over the entries of value, which has none unless it is a map or an array.
-func (w *walker) entries(value []byte) iter.Seq[entry] {
-	return func(yield func(entry) bool) {
-		c, ok := openValue(w.codec, value)
-		if !ok {
-			return
-		}
-		for e, ok := c.next(); ok; e, ok = c.next() {
-			if !yield(e) {
-				return
-			}
-		}
-	}
-}
-
 // length returns the number of entries of value.
 func (w *walker) length(value []byte) (n int) {
-	for range w.entries(value) {
+	for range open(w.codec, value).entries {
 		n++
 	}
 	return n
@@ -81,11 +59,11 @@ func (w *walker) length(value []byte) (n int) {
 func (w *walker) fields(kind string, value []byte) iter.Seq[entry] {
 	_, _, names := splitKind(kind)
 	if names == "" {
-		return w.entries(value)
+		return open(w.codec, value).entries
 	}
 	return func(yield func(entry) bool) {
 		rest := names
-		for e := range w.entries(value) {
+		for e := range open(w.codec, value).entries {
 			var name string
 			name, rest, _ = strings.Cut(rest, "+")
 			e.name = unescape(name)

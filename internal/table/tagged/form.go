@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json/jsontext"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/table/layout"
 )
 
@@ -95,7 +96,7 @@ func rewrite(dst, value []byte, p *layout.Part, replace replacer, depth int) ([]
 
 	dst = append(dst, '[')
 	elem := p.Elem()
-	for element := range parts(value) {
+	for _, element := range marshal.SplitJSON(value) {
 		if dst, err = rewrite(dst, element, elem, replace, depth+1); err != nil {
 			return dst, err
 		}

@@ -2,15 +2,12 @@ package tagged
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
-	"github.com/residedb/reside/internal/table/layout"
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // This file takes JSON apart and puts it together. Unlike package json, it preserves the order of members and the
@@ -27,11 +24,10 @@ func Members(object []byte) (members []Member, _ error) {
 	if object[0] != '{' {
 		return nil, errors.New("want a JSON object")
 	}
-	all := split(object)
-	members = make([]Member, 0, len(all)/2)
+	members = make([]Member, 0, 8)
 	seen := make(map[string]bool, 8) // a small map stays on the stack
-	for pair := range slices.Chunk(all, 2) {
-		text, err := Unquote(pair[0])
+	for key, value := range marshal.SplitJSON(object) {
+		text, err := Unquote(key)
 		if err != nil {
 			return nil, err
 		}
@@ -40,7 +36,7 @@ func Members(object []byte) (members []Member, _ error) {
 			return nil, fmt.Errorf("%.100q occurs twice", name)
 		}
 		seen[name] = true
-		members = append(members, Member{name, pair[1]})
+		members = append(members, Member{name, value})
 	}
 	return members, nil
 }
@@ -50,39 +46,23 @@ func elements(array []byte) [][]byte {
 	if array[0] != '[' {
 		return nil
 	}
-	return split(array)
-}
-
-// parts returns an iterator over the names and values in an object, or the elements of an array.
-func parts(container []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		for part, rest := layout.CutJSON(container[1:]); part != nil; part, rest = layout.CutJSON(rest) {
-			if !yield(part) {
-				return
-			}
-		}
-	}
-}
-
-// split returns the results of parts.
-func split(container []byte) [][]byte {
-	return slices.AppendSeq(make([][]byte, 0, 16), parts(container))
+	all, _ := marshal.SplitArray(array)
+	return all
 }
 
 // cutTag returns the tag and the content of value. ok is false unless value has the form of a tagged value.
 func cutTag(value []byte) (tag string, content []byte, ok bool) {
-	if value[0] != '{' {
+	if value[0] != '{' || !bytes.HasPrefix(bytes.TrimSpace(value[1:]), []byte(`"$`)) {
 		return "", nil, false
 	}
-	name, rest := layout.CutJSON(value[1:])
-	if !bytes.HasPrefix(name, []byte(`"$`)) {
-		return "", nil, false
+	for name, member := range marshal.SplitJSON(value) {
+		if content != nil {
+			return "", nil, false
+		}
+		tag = string(name[1 : len(name)-1])
+		content = member
 	}
-	content, rest = layout.CutJSON(rest)
-	if another, _ := layout.CutJSON(rest); another != nil {
-		return "", nil, false
-	}
-	return string(name[1 : len(name)-1]), content, true
+	return tag, content, true
 }
 
 func isNumber(value []byte) bool { return value[0] == '-' || ('0' <= value[0] && value[0] <= '9') }
@@ -92,43 +72,18 @@ func Unquote(value []byte) ([]byte, error) {
 	if value[0] != '"' {
 		return nil, errors.New("want a string")
 	}
-	if bytes.IndexByte(value, '\\') < 0 {
-		return value[1 : len(value)-1], nil
+	text, err := marshal.UnquoteJSON(value)
+	if err != nil {
+		return nil, errors.New("a string has an invalid surrogate pair")
 	}
-	var text string
-	if err := json.Unmarshal(value, &text); err != nil {
-		return nil, err
-	}
-
-	// Package json silently replaces half of a surrogate pair.
-	const replacement = string(utf8.RuneError)
-	if n := strings.Count(text, replacement); n > 0 {
-		source := strings.ToLower(string(value))
-		if n > strings.Count(source, replacement)+strings.Count(source, `\ufffd`) {
-			return nil, errors.New("a string has an invalid surrogate pair")
-		}
-	}
-	return []byte(text), nil
+	return text, nil
 }
 
 // AppendString appends the JSON string for s, which must be UTF-8. It escapes only what JSON requires, so that grep
 // finds the text.
 func AppendString(dst, s []byte) []byte {
-	dst = append(dst, '"')
-	start := 0
-	for i, c := range s {
-		if c >= ' ' && c != '"' && c != '\\' {
-			continue
-		}
-		dst = append(dst, s[start:i]...)
-		start = i + 1
-		if short := strings.IndexByte("\"\\\n\r\t", c); short >= 0 {
-			dst = append(dst, '\\', `"\nrt`[short])
-		} else {
-			dst = fmt.Appendf(dst, `\u%04x`, c)
-		}
-	}
-	return append(append(dst, s[start:]...), '"')
+	dst, _ = jsontext.AppendQuote(dst, s)
+	return dst
 }
 
 // Plain returns the text of a string or of a tagged scalar, without quotes or tag. It returns other JSON as it is, also

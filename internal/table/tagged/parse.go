@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/timetext"
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/table/tuple"
 )
@@ -43,7 +44,7 @@ func encodeValue(dst, value []byte, depth int) ([]byte, error) {
 		return encodeObject(dst, value, depth+1)
 	}
 	n := 0
-	for range parts(value) {
+	for range marshal.SplitJSON(value) {
 		n++
 	}
 	return encodeAll(msgpack.AppendHeader(dst, n, false), value, depth+1)
@@ -51,7 +52,7 @@ func encodeValue(dst, value []byte, depth int) ([]byte, error) {
 
 // encodeAll appends the elements of array.
 func encodeAll(dst, array []byte, depth int) (_ []byte, err error) {
-	for value := range parts(array) {
+	for _, value := range marshal.SplitJSON(array) {
 		if dst, err = encodeValue(dst, value, depth); err != nil {
 			return dst, err
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/table/layout"
 )
 
@@ -158,11 +159,10 @@ func isSafeObject(object []byte, isOpaque bool) bool {
 	if !isOpaque {
 		return true
 	}
-	spellings := split(object)
-	for i, m := range members {
-		_, err := strconv.ParseUint(m.Name, 10, 32)
+	for name := range marshal.SplitJSON(object) {
+		_, err := strconv.ParseUint(string(name[1:len(name)-1]), 10, 32)
 		isMoved := err == nil && len(members) > 1 // JavaScript puts such names first, and sorts them
-		if isMoved || !isSafeString(spellings[2*i], true) {
+		if isMoved || !isSafeString(name, true) {
 			return false
 		}
 	}

@@ -87,9 +87,7 @@ func Guess(record []byte) Codec {
 	if (bytes.HasPrefix(record, []byte("{")) || bytes.HasPrefix(record, []byte("["))) && json.Valid(record) {
 		return JSON
 	}
-	first, _, _ := msgpack.CutItem(record)
-	_, rest := msgpack.CutValue(record)
-	if (first.Kind == msgpack.Map || first.Kind == msgpack.Array) && rest != nil && len(rest) == 0 {
+	if kind, _, _ := msgpack.CutHeader(record); kind != 0 && msgpack.IsOneValue(record) {
 		return Msgpack
 	}
 	return Raw

@@ -184,6 +184,23 @@ func restoreNames(stored map[string]reflect.Value, writer, reader []field) {
 
 // skipField predicts the effect of a stored field that the type lacks, beside one of its fields that is absent.
 func (p *prediction) skipField(name string, value reflect.Value, absent field, l layout) {
+	from := reflect.Indirect(value)
+	for from.Kind() == reflect.Interface || from.Kind() == reflect.Pointer {
+		from = from.Elem()
+	}
+	to := absent.Type
+	for to.Kind() == reflect.Pointer {
+		to = to.Elem()
+	}
+	if l == asEntry && to.Kind() == reflect.Bool && from.Kind() != reflect.Bool { // any other value may be text
+		p.mayFail = true
+		return
+	}
+	kinds := []reflect.Kind{from.Kind(), to.Kind()}
+	if l != asEntry && slices.Contains(kinds, reflect.Bool) && slices.Contains(kinds, reflect.String) {
+		return
+	}
+
 	// In a stream entry the zero of one type can be another value of the absent field's type.
 	isAmbiguous := value.Type() != absent.Type && (l == asEntry || !isNil(value))
 	if !value.IsZero() || isAmbiguous {

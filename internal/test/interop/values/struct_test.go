@@ -53,7 +53,7 @@ type (
 		Other int `redis:"other"`
 	}
 	optional[T any] struct {
-		F     T   `redis:"f,unknown,omitempty"`
+		F     T   `redis:"f,omitempty"`
 		Other int `redis:"other"`
 	}
 )
