@@ -70,7 +70,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 		`{"key":"x","type":"stream","value":{"entries":[],"max":5}}`:            `key "x": invalid value: max: unknown`,
 		`{"key":"x","type":"stream","value":{"last":"1-0"}}`:                    `stream has no "entries"`,
 		two + "\n\n" + `{"key":"b","type":"strin","value":"x"}`:                 `line 5, key "b": unknown type "strin"`,
-		"[\n" + strings.ReplaceAll(two, "}\n", "},\n") + "]":                    "line 4: invalid character", // which one depends on the Go version
+		"[\n" + strings.ReplaceAll(two, "}\n", "},\n") + "]":                    "line 3: invalid character ','",
 		strings.ReplaceAll(two, "}\n", "},\n"):                                  "line 1: invalid character ','",
 		strings.Replace(two, "}\n", ",}\n", 1):                                  "line 1: invalid character '}'",
 		two + `{"key":"c"`:                                                      "line 3: unexpected EOF",

@@ -3,40 +3,43 @@ package dump
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 	"unicode/utf8"
 )
 
 // A Parser reads JSON records, which may be separated by any white space or be the elements of an array.
-//
-// It finds the boundaries of the records itself, because a json.Decoder neither counts lines nor limits a value's size.
 type Parser struct {
 	// MaxObject is the length of the longest object. The default is no limit.
 	MaxObject int
 
-	in     *bufio.Reader
-	line   int // the number of the line that contains the next byte
-	state  parserState
-	object []byte // the buffer of readObject
+	in      io.Reader
+	decoder *jsontext.Decoder
+	line    int // the number of the line at the decoder's InputOffset
 }
-
-// A parserState tells where a Parser is in relation to an array of records.
-type parserState int
-
-const (
-	outsideArray parserState = iota
-	afterBracket
-	afterElement
-	afterComma
-)
 
 // NewParser returns a parser that reads text.
 func NewParser(text io.Reader) *Parser {
-	return &Parser{in: bufio.NewReaderSize(text, 64<<10), line: 1}
+	p := &Parser{in: bufio.NewReaderSize(text, 64<<10), line: 1}
+	p.decoder = jsontext.NewDecoder((*limitedInput)(p), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return p
+}
+
+// A limitedInput is the input of a parser's decoder, which buffers a whole object.
+type limitedInput Parser
+
+var errTooLong = errors.New("dump: internal signal: the object is too long")
+
+func (in *limitedInput) Read(b []byte) (int, error) {
+	if in.MaxObject > 0 {
+		b = b[:min(len(b), in.MaxObject-len(in.decoder.UnreadBuffer()))]
+	}
+	if len(b) == 0 {
+		return 0, errTooLong
+	}
+	return in.in.Read(b)
 }
 
 // next returns the next record and the number of the line on which it begins. It returns io.EOF after the last
@@ -62,37 +65,62 @@ type NotObjectError string
 func (e NotObjectError) Error() string { return "expected a JSON object, got " + string(e) }
 
 // NextObject returns the next JSON object, which is valid until the next call. It also returns the number of the line
-// on which that begins, or 0 after an error between objects. It returns io.EOF after the last object.
+// on which that begins. It returns io.EOF after the last object.
 func (p *Parser) NextObject() (object []byte, at int, err error) {
-	first, err := p.skipToValue()
-	if err != nil {
-		return nil, 0, err
-	}
-	at = p.line
-	if first == ',' || first == ']' {
-		return nil, 0, fmt.Errorf("line %d: invalid character %q", at, first)
-	}
-	if start, _ := p.in.Peek(2); first != '{' || string(start) == "{\x00" {
-		return nil, at, p.describeLine()
+	d := p.decoder
+	for {
+		kind := d.PeekKind()
+		unread := d.UnreadBuffer()
+		at = p.line + countLines(unread[:len(unread)-len(p.start())])
+		isBracket := kind == ']' || (kind == '[' && d.StackDepth() == 0)
+		if !isBracket {
+			break
+		}
+		if _, err := d.ReadToken(); err != nil {
+			return nil, 0, p.explain(err)
+		}
+		p.line = at
 	}
 
-	object, readErr := p.readObject()
-	if readErr == errTooLong {
+	// The decoder would read all of another value, however long it is.
+	if start := p.start(); len(start) > 0 && start[0] != '{' && start[0] != ']' {
+		return nil, at, p.describeLine()
+	}
+	object, err = d.ReadValue()
+	switch {
+	case errors.Is(err, errTooLong):
 		return nil, at, fmt.Errorf("line %d: the object is longer than %d MiB", at, p.MaxObject>>20)
+	case err != nil && bytes.HasPrefix(p.start(), []byte("{\x00")):
+		return nil, at, p.describeLine()
+	case err != nil:
+		return nil, at, p.explain(err)
 	}
-	if readErr != nil || !json.Valid(object) {
-		return nil, at, p.explain(object, at, readErr)
+	p.line = at + countLines(object)
+	return object, at, checkUTF8(object, at)
+}
+
+func countLines(b []byte) int { return bytes.Count(b, []byte("\n")) }
+
+// start returns as much of the next value as the decoder has buffered.
+func (p *Parser) start() []byte { return bytes.TrimLeft(p.decoder.UnreadBuffer(), " \t\r\n,") }
+
+// explain adds the number of the line to a syntax error of the decoder, and removes the names that it quotes.
+func (p *Parser) explain(err error) error {
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok {
+		return err
 	}
-	if err := checkUTF8(object, at); err != nil {
-		return nil, at, err
+	unread := p.decoder.UnreadBuffer()
+	if syntax.Err != io.ErrUnexpectedEOF {
+		unread = unread[:syntax.ByteOffset-p.decoder.InputOffset()]
 	}
-	return object, at, nil
+	return fmt.Errorf("line %d: %w", p.line+countLines(unread), syntax.Err)
 }
 
 // describeLine returns the error for the rest of a line that should be an object. It reads only its start.
 func (p *Parser) describeLine() error {
-	start, err := p.in.Peek(4 << 10)
-	if err != nil && err != io.EOF {
+	start, err := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(p.start()), p.in), 4<<10))
+	if err != nil {
 		return err
 	}
 	start, _, _ = bytes.Cut(start, []byte("\n"))
@@ -100,11 +128,10 @@ func (p *Parser) describeLine() error {
 	switch {
 	case bytes.IndexByte(start, 0) >= 0:
 		return NotObjectError("binary data, or UTF-16 without a byte order mark")
-	case hasFields && p.state == outsideArray:
+	case hasFields && p.decoder.StackDepth() == 0:
 		return NotObjectError("what looks like CSV")
 	}
-	var value json.RawMessage
-	if err := json.NewDecoder(bytes.NewReader(start)).Decode(&value); err != nil && err != io.ErrUnexpectedEOF {
+	if err := jsontext.NewDecoder(bytes.NewReader(start)).SkipValue(); err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return NotObjectError("other text")
 	}
 	return NotObjectError(kindOf(start))
@@ -120,141 +147,4 @@ func checkUTF8(object []byte, line int) error {
 		line++
 	}
 	return nil
-}
-
-// skipToValue skips white space and the punctuation of arrays of records. It returns the first byte of the next value,
-// and leaves it unread.
-func (p *Parser) skipToValue() (byte, error) {
-	for {
-		c, err := p.in.ReadByte()
-		switch {
-		case err == io.EOF && p.state != outsideArray:
-			return 0, withLineNumber(p.line, io.ErrUnexpectedEOF)
-		case err != nil:
-			return 0, err
-		case c == '\n':
-			p.line++
-		case c == ' ', c == '\t', c == '\r':
-		case c == '[' && p.state == outsideArray:
-			p.state = afterBracket
-		case c == ']' && (p.state == afterBracket || p.state == afterElement):
-			p.state = outsideArray
-		case c == ',' && p.state == afterElement:
-			p.state = afterComma
-		case p.state == afterElement:
-			return 0, fmt.Errorf("line %d: invalid character %q after array element", p.line, c)
-		case p.state == outsideArray:
-			return c, p.in.UnreadByte()
-		default:
-			p.state = afterElement
-			return c, p.in.UnreadByte()
-		}
-	}
-}
-
-var errTooLong = errors.New("dump: internal signal: the object is too long")
-
-// chunkLen is the size of the pieces of a long object. One growing slice would take more than twice the memory.
-const chunkLen = 1 << 20
-
-// readObject reads up to the brace that closes the next object, without validating it. After an error it returns the
-// bytes read so far, unless that is errTooLong. The result is valid until the next call.
-func (p *Parser) readObject() (object []byte, err error) {
-	p.object = p.object[:0]
-	var chunks [][]byte
-	var s objectScanner
-	for length := 0; !s.ended; {
-		if _, err = p.in.Peek(1); err != nil {
-			break
-		}
-		buffered, _ := p.in.Peek(p.in.Buffered())
-		piece := buffered[:s.scan(buffered)]
-		length += len(piece)
-		if p.MaxObject > 0 && length > p.MaxObject {
-			return nil, errTooLong
-		}
-		if len(p.object)+len(piece) > chunkLen {
-			chunks = append(chunks, p.object)
-			p.object = make([]byte, 0, chunkLen)
-		}
-		p.object = append(p.object, piece...)
-		p.line += bytes.Count(piece, []byte("\n"))
-		_, _ = p.in.Discard(len(piece))
-	}
-	if chunks == nil {
-		return p.object, err
-	}
-	return bytes.Join(append(chunks, p.object), nil), err
-}
-
-// An objectScanner finds the end of an object.
-type objectScanner struct {
-	depth             int
-	inString, escaped bool
-	afterValue        bool // only white space has followed the last value
-	ended             bool
-}
-
-// scan returns the number of bytes at the start of b that belong to the object. So that a missing quote or brace does
-// not make it read the rest of the input, it also ends at a line break in a string, and at an object that directly
-// follows a value. Neither is valid.
-func (s *objectScanner) scan(b []byte) int {
-	for i, c := range b {
-		switch {
-		case s.inString && c == '\n':
-			s.ended = true
-		case s.escaped:
-			s.escaped = false
-		case s.inString:
-			s.inString = c != '"'
-			s.escaped = c == '\\'
-		case c == '{':
-			s.depth++
-			s.ended = s.afterValue
-		case c == '}':
-			s.depth--
-			s.ended = s.depth == 0
-			s.afterValue = true
-		case c > ' ':
-			s.inString = c == '"'
-			s.afterValue = c != ':' && c != ',' && c != '['
-		}
-		if s.ended {
-			return i + 1
-		}
-	}
-	return len(b)
-}
-
-// explain returns the first problem of an invalid or incomplete object that begins on the given line. The parameter
-// readErr is the error of readObject.
-func (p *Parser) explain(object []byte, line int, readErr error) error {
-	// The first invalid byte ends the shortest prefix that cannot be completed.
-	invalid := sort.Search(len(object), func(i int) bool { return checkPrefix(object[:i+1]) != nil })
-	switch {
-	case invalid < len(object):
-		line += bytes.Count(object[:invalid], []byte("\n"))
-		return withLineNumber(line, checkPrefix(object))
-	case readErr != nil && readErr != io.EOF:
-		return readErr
-	}
-	return withLineNumber(p.line, io.ErrUnexpectedEOF)
-}
-
-// checkPrefix returns an error unless b is a JSON value or the start of one.
-func checkPrefix(b []byte) error {
-	err := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil
-	}
-	return err
-}
-
-// withLineNumber adds the line number to a JSON syntax error or an unexpected end of input. It returns other errors
-// unchanged.
-func withLineNumber(line int, err error) error {
-	if err == io.ErrUnexpectedEOF || errors.As(err, new(*json.SyntaxError)) {
-		return fmt.Errorf("line %d: %w", line, err)
-	}
-	return err
 }

@@ -49,7 +49,7 @@ func TestParserReportsLineOfError(t *testing.T) {
 		"{\n\"key\":\"a":               "line 2: unexpected EOF",
 		"{\n\"value\":tr":              "line 2: unexpected EOF",
 		"[{}\n{}]":                     "line 2: invalid character '{'",
-		"[{},\n]":                      "line 2: invalid character ']'",
+		"[{},\n]":                      "line 1: invalid character ','",
 		"[\n,{}]":                      "line 2: invalid character ','",
 		"{}\n]":                        "line 2: invalid character ']'",
 		"{}\ntext":                     "got other text",
@@ -97,12 +97,12 @@ func TestParserStopsInEndlessInput(t *testing.T) {
 		var err error
 		allocated := testenv.Allocated(func() { _, _, err = p.NextObject() })
 		require.ErrorContains(t, err, c.want, start)
-		require.Less(t, allocated, int64(3*limit), "the reader allocates one of these")
+		require.Less(t, allocated, int64(6*limit), "the reader allocates one of these, and the buffer doubles")
 	}
 }
 
 func TestParserReadsLongObject(t *testing.T) {
-	want := `{"value":"` + strings.Repeat(`a\"}`, chunkLen) + `"}`
+	want := `{"value":"` + strings.Repeat(`a\"}`, 1<<20) + `"}`
 	got, _, err := NewParser(strings.NewReader(want + "{}")).NextObject()
 	require.NoError(t, err)
 	require.Equal(t, want, string(got))

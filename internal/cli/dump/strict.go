@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"strconv"
+	"io"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // unmarshal decodes the valid JSON in b into v, and rejects unknown fields.
@@ -49,66 +50,34 @@ func kindOf(value []byte) string { return cmp.Or(kinds[value[0]], "number") }
 // checkUnambiguous rejects valid JSON that encoding/json would silently alter: duplicate member names and unpaired
 // surrogates.
 func checkUnambiguous(b []byte) error {
+	d := jsontext.NewDecoder(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true))
 	var objects []map[string]bool
-	var last []byte // the most recent string
-	for i := 0; i < len(b); i++ {
-		switch b[i] {
-		case '{':
-			objects = append(objects, map[string]bool{})
-		case '}':
-			objects = objects[:len(objects)-1]
-		case '"':
-			last = stringAt(b[i:])
-			if last == nil {
-				return errors.New("invalid surrogate pair in a string")
-			}
-			i += len(last) - 1
-		case ':':
-			name, _ := unquote(last)
-			names := objects[len(objects)-1]
-			name = strings.ToLower(name)
-			if names[name] {
-				return fmt.Errorf("duplicate JSON field %s", last)
-			}
-			names[name] = true
-		}
-	}
-	return nil
-}
-
-// stringAt returns the quoted JSON string at the start of b, or nil if it has an unpaired surrogate. b must be
-// valid JSON.
-func stringAt(b []byte) []byte {
-	const escape = len(`\u0000`)
-	for i := 1; ; i++ {
-		switch r := escaped(b[i:]); {
-		case b[i] == '"':
-			return b[:i+1]
-		case b[i] != '\\':
-		case !utf16.IsSurrogate(r):
-			i++
-		case utf16.DecodeRune(r, escaped(b[i+escape:])) == utf8.RuneError:
+	for {
+		token, err := d.ReadToken()
+		if err == io.EOF {
 			return nil
-		default:
-			i += 2*escape - 1
+		}
+		if err != nil {
+			return errors.New("invalid surrogate pair in a string")
+		}
+		outer, tokens := d.StackIndex(d.StackDepth())
+		switch {
+		case token.Kind() == '{':
+			objects = append(objects, map[string]bool{})
+		case token.Kind() == '}':
+			objects = objects[:len(objects)-1]
+		case outer == '{' && tokens%2 == 1:
+			name := strings.ToLower(token.String()) // encoding/json ignores case
+			if objects[len(objects)-1][name] {
+				return fmt.Errorf("duplicate JSON field %q", token.String())
+			}
+			objects[len(objects)-1][name] = true
 		}
 	}
-}
-
-// escaped returns the value of the \u escape at the start of b, or 0 if there is none.
-func escaped(b []byte) rune {
-	if b[0] != '\\' || b[1] != 'u' {
-		return 0
-	}
-	n, _ := strconv.ParseUint(string(b[2:6]), 16, 16)
-	return rune(n)
 }
 
 // unquote decodes a valid JSON string.
-func unquote(b []byte) (s string, err error) {
-	if bytes.IndexByte(b, '\\') < 0 {
-		return string(b[1 : len(b)-1]), nil
-	}
-	err = json.Unmarshal(b, &s)
-	return s, err
+func unquote(b []byte) (string, error) {
+	text, err := marshal.UnquoteJSON(b)
+	return string(text), err
 }

@@ -105,7 +105,7 @@ func explainSyntax(line int, err error) error {
 		return fmt.Errorf(`line %d: %w; import reads JSON Lines such as {"key":7,"value":{"Name":"Ada"}}`, line, err)
 	}
 
-	if errors.Is(err, io.ErrUnexpectedEOF) && line > 0 {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("line %d: the input is cut short, or a record lacks its end", line)
 	}
 

@@ -69,22 +69,8 @@ func NestedDeeper(text []byte, limit int) bool {
 	if bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{")) <= limit {
 		return false
 	}
-	depth := 0
-	inString := false
-	for i := 0; i < len(text) && depth <= limit; i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			inString = !inString
-		case inString:
-		case c == '[' || c == '{':
-			depth++
-		case c == ']' || c == '}':
-			depth--
-		}
-	}
-	return depth > limit
+	extent, _ := Measure(text, MaxDepth)
+	return extent.Depth > limit
 }
 
 type parser struct {

@@ -164,7 +164,7 @@ func layers() []row {
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"persist/bucket/testdata/...", []string{"persist/bucket", "store", "types"}},
-		{"internal/cli/...", []string{"internal/handles", "internal/persist/...", "internal/persist/backup",
+		{"internal/cli/...", []string{"internal/marshal", "internal/handles", "internal/persist/...", "internal/persist/backup",
 			"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server",
 			"internal/base/redisconf", "internal/base/splitargs", "internal/persist/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/persist/durable", "internal/persist/durable/decompress", "internal/base/glob", "internal/engine", "internal/engine/protected", "internal/base/textfile", "github.com/klauspost/compress/...", "golang.org/x/term",

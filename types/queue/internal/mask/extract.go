@@ -3,6 +3,7 @@ package mask
 import (
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"net/url"
 	"strings"
 	"unicode/utf8"
@@ -64,21 +65,13 @@ func (d *jobStrings) addJSON(doc string, depth int) bool {
 	if doc == "" || !strings.ContainsAny(doc[:1], `{["`) || !json.Valid([]byte(doc)) {
 		return false
 	}
-	for !d.full() {
-		start := strings.IndexByte(doc, '"')
-		if start < 0 {
-			break
+	decoder := jsontext.NewDecoder(strings.NewReader(doc), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for token, err := decoder.ReadToken(); err == nil && !d.full(); token, err = decoder.ReadToken() {
+		if token.Kind() != '"' {
+			continue
 		}
-		end := start + 1
-		for ; doc[end] != '"'; end++ {
-			if doc[end] == '\\' {
-				end++
-			}
-		}
-		var s string
-		_ = json.Unmarshal([]byte(doc[start:end+1]), &s) // doc is valid
-		doc = strings.TrimSpace(doc[end+1:])
-		if strings.HasPrefix(doc, ":") {
+		s := token.String()
+		if outer, tokens := decoder.StackIndex(decoder.StackDepth()); outer == '{' && tokens%2 == 1 {
 			d.addKey(s, depth)
 			continue
 		}
