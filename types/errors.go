@@ -88,10 +88,7 @@ func (e *valueError) Error() string {
 	case e.topic:
 		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.typ)
 	}
-	if why, ok := errors.AsType[*msgpack.Error](e.cause); ok { // the texts of other causes may contain the value
-		text += ": " + why.Error()
-	}
-	return text
+	return text + msgpack.Reason(e.cause)
 }
 
 func (e *valueError) Unwrap() []error {

@@ -2,7 +2,6 @@ package marshal
 
 import (
 	"bytes"
-	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -259,11 +258,7 @@ func isRounded(text []byte, v reflect.Value) bool {
 // invalidField returns the error for a field that cannot be decoded as t. It shows the text of cause only if that cannot
 // contain a value.
 func invalidField(subject string, t reflect.Type, cause error) error {
-	text := subject + " is not a valid " + t.String()
-	if why := (*msgpack.Error)(nil); errors.As(cause, &why) {
-		text += ": " + why.Error()
-	}
-	return msgpack.Explain(text, nil)
+	return msgpack.Explain(subject+" is not a valid "+t.String()+msgpack.Reason(cause), nil)
 }
 
 // find returns the index of the first field with the given name that has not been decoded, or else of the last one

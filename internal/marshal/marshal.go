@@ -82,6 +82,24 @@ func explainDecode(cause error) error {
 	return ErrDecode
 }
 
+// A Codec is a types.Codec.
+type Codec[T any] interface {
+	Append(dst []byte, v T) ([]byte, error)
+	Decode(b []byte) (T, error)
+}
+
+// AppendWith calls c.Append, and converts a panic into an error.
+func AppendWith[T any](c Codec[T], dst []byte, v T) (_ []byte, err error) {
+	defer msgpack.Recover(&err)
+	return c.Append(dst, v)
+}
+
+// DecodeWith calls c.Decode, and converts a panic into an error.
+func DecodeWith[T any](c Codec[T], b []byte) (_ T, err error) {
+	defer msgpack.Recover(&err)
+	return c.Decode(b)
+}
+
 // Default is a types.Codec with the encoding that handles use if they have no codec.
 type Default[T any] struct{ Mode msgpack.Mode }
 

@@ -96,9 +96,9 @@ func encodeList[V any](w *writer, all []V, write func(*writer, V) error) error {
 func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != dict:
+	case h.kind != Map:
 		return mismatch(c.typ, h)
 	}
 	if err := r.enterFor(2 * int(h.bits)); err != nil {
@@ -122,9 +122,9 @@ func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 func (c *commonList[V]) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != list:
+	case h.kind != Array:
 		return mismatch(c.typ, h)
 	}
 	all, err := decodeList(r, int(h.bits), c.read)

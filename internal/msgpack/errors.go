@@ -29,6 +29,15 @@ func (e *Error) Unwrap() error { return e.cause }
 // contain a stored value.
 func Explain(msg string, cause error) error { return &Error{msg: msg, cause: cause} }
 
+// Reason returns a colon and the message of the *Error in err, or "" if there is none. The texts of other errors may
+// contain a stored value.
+func Reason(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return ": " + e.Error()
+	}
+	return ""
+}
+
 // maxPath is the approximate maximum length of an error's field path.
 const maxPath = 100
 

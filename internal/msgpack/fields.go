@@ -70,7 +70,7 @@ func (c *opaque) encode(w *writer, v reflect.Value) error {
 
 func (c *opaque) decode(r *reader, v reflect.Value) error {
 	switch r.peek() {
-	case null, dict:
+	case Nil, Map:
 		if r.at == 0 {
 			return c.refuse()
 		}

@@ -1,49 +1,51 @@
 package msgpack
 
-// kind is the type of a MessagePack value.
-type kind uint8
+// A Kind is the type of a MessagePack value.
+type Kind uint8
 
+// The kinds. An Item has the kind Int only if it is negative.
 const (
-	unknown kind = iota
-	null
-	truth
-	signed
-	unsigned
-	single
-	double
-	text
-	octets
-	list
-	dict
-	extension
+	unknown Kind = iota
+	Nil
+	Bool
+	Int
+	Uint
+	Float32
+	Float64
+	String
+	Bytes
+	Array
+	Map
+	Extension
 )
 
-func (k kind) String() string {
+// String returns the name of the kind with its article, as in "an integer".
+func (k Kind) String() string {
 	return [...]string{"an invalid format code", "nil", "a bool", "an integer", "an integer", "a float", "a float", "a string", "bytes", "an array", "a map", "an extension"}[k]
 }
 
 // head is the decoded header of a MessagePack value.
 type head struct {
-	kind kind
+	kind Kind
 	bits uint64 // the bits of a number, or the length
 	id   int8   // extension type
 }
 
 // forms describes the format codes 0xc0 to 0xdf. width is the size of the number or length that follows the code.
 var forms = [32]struct {
-	kind  kind
+	kind  Kind
 	width int
 }{
-	{null, 0}, {unknown, 0}, {truth, 0}, {truth, 0},
-	{octets, 1}, {octets, 2}, {octets, 4},
-	{extension, 1}, {extension, 2}, {extension, 4},
-	{single, 4}, {double, 8},
-	{unsigned, 1}, {unsigned, 2}, {unsigned, 4}, {unsigned, 8},
-	{signed, 1}, {signed, 2}, {signed, 4}, {signed, 8},
-	{extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, // fixext 1, 2, 4, 8 and 16
-	{text, 1}, {text, 2}, {text, 4},
-	{list, 2}, {list, 4},
-	{dict, 2}, {dict, 4},
+	{Nil, 0}, {unknown, 0}, {Bool, 0}, {Bool, 0},
+	{Bytes, 1}, {Bytes, 2}, {Bytes, 4},
+	{Extension, 1}, {Extension, 2}, {Extension, 4},
+	{Float32, 4}, {Float64, 8},
+	{Uint, 1}, {Uint, 2}, {Uint, 4}, {Uint, 8},
+	{Int, 1}, {Int, 2}, {Int, 4}, {Int, 8},
+	{Extension, 0}, {Extension, 0}, {Extension, 0}, {Extension, 0}, {Extension, 0}, // fixext 1, 2, 4, 8 and 16
+	{String, 1}, {String, 2}, {String, 4},
+	{Array, 2}, {Array, 4},
+	{Map, 2}, {Map, 4},
 }
 
 // Format codes. The codes for 8, 16, 32 and 64 bits are consecutive.
@@ -72,18 +74,18 @@ const (
 )
 
 // kindOf returns the kind of value that the format code c introduces.
-func kindOf(c byte) kind {
+func kindOf(c byte) Kind {
 	switch {
 	case c < codeFixedDict:
-		return unsigned
+		return Uint
 	case c < codeFixedList:
-		return dict
+		return Map
 	case c < codeFixedText:
-		return list
+		return Array
 	case c < codeNil:
-		return text
+		return String
 	case c >= codeMinus:
-		return signed
+		return Int
 	}
 	return forms[c-codeNil].kind
 }
@@ -111,7 +113,7 @@ func (r *reader) next() (h head, err error) {
 			return h, err
 		}
 	}
-	if h.kind < text {
+	if h.kind < String {
 		return h, nil
 	}
 	return h, r.checkLength(h)
@@ -146,12 +148,12 @@ func (r *reader) form(c byte) (head head, err error) {
 	switch f.kind {
 	case unknown:
 		return head, &Error{msg: "data is not valid MessagePack"}
-	case truth:
+	case Bool:
 		head.bits = uint64(c - codeFalse)
-	case signed:
+	case Int:
 		unused := 64 - 8*f.width
 		head.bits = uint64(int64(head.bits<<unused) >> unused)
-	case extension:
+	case Extension:
 		if f.width == 0 {
 			head.bits = 1 << (c - codeFixedExt1)
 		}
@@ -169,10 +171,10 @@ func (r *reader) form(c byte) (head head, err error) {
 // size of the whole input, because every element takes at least one byte.
 func (r *reader) checkLength(h head) error {
 	switch h.kind {
-	case dict:
+	case Map:
 		h.bits *= 2
 		r.elements += int64(h.bits)
-	case list:
+	case Array:
 		r.elements += int64(h.bits)
 	}
 	if h.bits > uint64(len(r.buf)-r.at) || r.elements > int64(len(r.buf)) {

@@ -28,7 +28,7 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 	if err := w.any(v.Interface()); err != nil {
 		return err
 	}
-	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != extension {
+	if c.typ.NumMethod() > 0 && kindOf(w.buf[from]) != Extension {
 		return typeError(c.typ, "is an interface with methods, so the type of its value would be lost; "+
 			`omit such a field with the tag msgpack:"-", or use a codec that stores the type`)
 	}
@@ -79,11 +79,7 @@ func (w *writer) dynamic(value any) error {
 	v := reflect.New(reflect.TypeOf(value)).Elem() // coders need an addressable value
 	v.Set(reflect.ValueOf(value))
 	root := w.kit.rootFor(v.Type())
-	mode := w.mode
-	if mode == Accepted { // the program cannot have named the losses of this type
-		mode = Store
-	}
-	if err := root.check(mode); err != nil && w.checksLosses() {
+	if err := root.check(w.mode); err != nil && w.checksLosses() {
 		return err
 	}
 	from := len(w.buf)
@@ -141,32 +137,32 @@ func (r *reader) any() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.keepsWidth && (head.kind == signed || head.kind == unsigned) {
+	if r.keepsWidth && (head.kind == Int || head.kind == Uint) {
 		return integerOfWidth(head, r.buf[from:r.at]), nil
 	}
 	switch head.kind {
-	case truth:
+	case Bool:
 		return head.bits != 0, nil
-	case signed:
+	case Int:
 		return int64(head.bits), nil
-	case unsigned:
+	case Uint:
 		if head.bits > math.MaxInt64 {
 			return head.bits, nil
 		}
 		return int64(head.bits), nil
-	case single:
+	case Float32:
 		return math.Float32frombits(uint32(head.bits)), nil
-	case double:
+	case Float64:
 		return math.Float64frombits(head.bits), nil
-	case text:
+	case String:
 		return r.copyText(r.bytes(head)), nil
-	case octets:
+	case Bytes:
 		return append([]byte{}, r.bytes(head)...), nil
-	case list:
+	case Array:
 		return decodeList(r, int(head.bits), (*reader).any)
-	case dict:
+	case Map:
 		return r.anyDict(int(head.bits))
-	case extension:
+	case Extension:
 		return r.anyExtension(from, head)
 	}
 	return nil, nil
@@ -175,7 +171,7 @@ func (r *reader) any() (any, error) {
 // isInt reports whether b, which has been read as h, is the encoding of an int.
 func isInt(h head, b []byte) bool {
 	n := int64(h.bits)
-	fits := int64(int(n)) == n && (h.kind == signed || (h.kind == unsigned && n >= 0))
+	fits := int64(int(n)) == n && (h.kind == Int || (h.kind == Uint && n >= 0))
 	return fits && bytes.Equal(b, appendSigned(make([]byte, 0, 9), n))
 }
 
@@ -212,7 +208,7 @@ func (r *reader) anyDict(n int) (any, error) {
 	defer r.leave()
 	named := make(map[string]any, n)
 	for i := range n {
-		if next := r.peek(); next != text && next != octets { // marshaling methods produce bin keys
+		if next := r.peek(); next != String && next != Bytes { // marshaling methods produce bin keys
 			return r.otherDict(named, n-i)
 		}
 		key, err := r.octets(reflect.TypeFor[string]())

@@ -8,27 +8,6 @@ import (
 
 // This file reads and writes values one item at a time, for conversions that have no Go type.
 
-// A Kind is the type of an item.
-type Kind uint8
-
-// The kinds of items.
-const (
-	Nil       = Kind(null)
-	Bool      = Kind(truth)
-	Int       = Kind(signed) // only a negative number has this kind
-	Uint      = Kind(unsigned)
-	Float32   = Kind(single)
-	Float64   = Kind(double)
-	String    = Kind(text)
-	Bytes     = Kind(octets)
-	Array     = Kind(list)
-	Map       = Kind(dict)
-	Extension = Kind(extension)
-)
-
-// String returns the name of the kind with its article, as in "an integer".
-func (k Kind) String() string { return kind(k).String() }
-
 // An Item is a scalar, or the header of an array or a map.
 type Item struct {
 	Kind Kind
@@ -44,7 +23,7 @@ func CutItem(b []byte) (it Item, rest []byte, ok bool) {
 	if err != nil {
 		return Item{}, nil, false
 	}
-	it = Item{Kind: Kind(h.kind), Type: h.id, Bits: h.bits}
+	it = Item{Kind: h.kind, Type: h.id, Bits: h.bits}
 	switch it.Kind {
 	case String, Bytes, Extension:
 		it.Data = r.bytes(h)
@@ -71,10 +50,10 @@ func CutClippedItem(b []byte) (it Item, rest []byte, err error) {
 		return Item{}, nil, err
 	case h.bits == 0: // b ends before the number or the length is complete
 		return Item{}, nil, io.ErrUnexpectedEOF
-	case h.kind == list || h.kind == dict:
-		return Item{Kind: Kind(h.kind), Bits: h.bits}, b[r.at:], nil
+	case h.kind == Array || h.kind == Map:
+		return Item{Kind: h.kind, Bits: h.bits}, b[r.at:], nil
 	}
-	return Item{Kind: Kind(h.kind), Type: h.id, Bits: h.bits, Data: b[r.at:]}, nil, io.ErrUnexpectedEOF
+	return Item{Kind: h.kind, Type: h.id, Bits: h.bits, Data: b[r.at:]}, nil, io.ErrUnexpectedEOF
 }
 
 // Children returns the number of values that follow the header of an array or a map, which has two for each entry. It

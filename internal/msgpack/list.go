@@ -82,9 +82,9 @@ func encodeElems(w *writer, v reflect.Value, elem coder) error {
 func (c *slice) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != list:
+	case h.kind != Array:
 		return mismatch(c.typ, h)
 	}
 	if err := r.charge(h.bits, c.typ.Elem()); err != nil {
@@ -102,9 +102,9 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != list:
+	case h.kind != Array:
 		return mismatch(c.typ, h)
 	case h.bits > uint64(v.Len()):
 		return typeError(c.typ, "is too short for the encoded value")

@@ -145,7 +145,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) (err error) {
 		return nil
 	}
 	stored := r.peek()
-	if stored != octets && stored != text && stored != null {
+	if stored != Bytes && stored != String && stored != Nil {
 		return c.decodeByKind(r, v)
 	}
 	if c.keeps && !r.shared {
@@ -156,7 +156,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) (err error) {
 	if err != nil || b == nil {
 		return err
 	}
-	if stored == octets && len(b) == uuidSize && c.method == typeinfo.TextMethod && typeinfo.IsUUID(c.typ.Go) {
+	if stored == Bytes && len(b) == uuidSize && c.method == typeinfo.TextMethod && typeinfo.IsUUID(c.typ.Go) {
 		copy(v.Bytes(), b)
 		return nil
 	}
@@ -164,7 +164,7 @@ func (c *marshaler) decode(r *reader, v reflect.Value) (err error) {
 	// The output of a method is stored as bytes. A string was stored while the field had that type, so it is text.
 	p := v.Addr().Interface()
 	parser, hasText := p.(encoding.TextUnmarshaler)
-	if c.method == typeinfo.TextMethod || (hasText && stored == text) {
+	if c.method == typeinfo.TextMethod || (hasText && stored == String) {
 		return unmarshal(v, parser.UnmarshalText, b)
 	}
 	return unmarshal(v, p.(encoding.BinaryUnmarshaler).UnmarshalBinary, b)
@@ -180,7 +180,7 @@ func (c *marshaler) decodeByKind(r *reader, v reflect.Value) error {
 	case *opaque, *libraryCoder:
 		fits = false
 	case *record:
-		fits = r.peek() == dict && !hasName(plain.Type, r.buf[r.at:], false)
+		fits = r.peek() == Map && !hasName(plain.Type, r.buf[r.at:], false)
 	}
 	if fits {
 		return plain.decode(r, v)

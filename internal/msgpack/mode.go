@@ -18,8 +18,6 @@ const (
 	// Member is like Store for a value that is identified by its encoding. It also rejects a value in an interface
 	// that would be decoded as a value with another encoding, or that has marshal methods.
 	Member
-	// Accepted is like Store for a type whose losses the program has accepted.
-	Accepted
 	// Partial is for the value of a field with the tag reside:"exported".
 	Partial
 	// Lookup is for a value that is only compared with stored ones. It rejects no loss.

@@ -5,7 +5,7 @@ package msgpack
 // CutHeader splits b after the header of the map or array at its start, which has n entries or elements. The results
 // are zero if b starts with another value.
 func CutHeader(b []byte) (_ Kind, n int, rest []byte) {
-	if len(b) == 0 || (kindOf(b[0]) != dict && kindOf(b[0]) != list) {
+	if len(b) == 0 || (kindOf(b[0]) != Map && kindOf(b[0]) != Array) {
 		return 0, 0, nil
 	}
 	it, rest, _ := CutItem(b)
@@ -36,7 +36,7 @@ func TextOf(value []byte) []byte {
 		return text
 	}
 	r := reader{buf: value}
-	if h, err := r.next(); err == nil && (h.kind == text || h.kind == octets) {
+	if h, err := r.next(); err == nil && (h.kind == String || h.kind == Bytes) {
 		return r.bytes(h)
 	}
 	return value

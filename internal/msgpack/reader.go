@@ -92,7 +92,7 @@ func (r *reader) enter() error {
 func (r *reader) leave() { r.depth-- }
 
 // peek returns the kind of the next value without consuming it, or unknown at the end of the input.
-func (r *reader) peek() kind {
+func (r *reader) peek() Kind {
 	if r.at == len(r.buf) {
 		return unknown
 	}
@@ -101,7 +101,7 @@ func (r *reader) peek() kind {
 
 // null consumes the next value if it is nil, and reports whether it did.
 func (r *reader) null() bool {
-	if r.peek() != null {
+	if r.peek() != Nil {
 		return false
 	}
 	r.at++
@@ -177,12 +177,12 @@ func (r *reader) skip() error {
 		return err
 	}
 	switch h.kind {
-	case text, octets, extension:
+	case String, Bytes, Extension:
 		r.at += int(h.bits)
 		return nil
-	case dict:
+	case Map:
 		h.bits *= 2
-	case list:
+	case Array:
 	default:
 		return nil
 	}

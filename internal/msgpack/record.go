@@ -138,16 +138,16 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 		return err
 	}
 	h, err := r.next()
-	if err != nil || h.kind == null {
+	if err != nil || h.kind == Nil {
 		return err
 	}
 	if err := r.enter(); err != nil {
 		return err
 	}
 	switch h.kind {
-	case dict:
+	case Map:
 		err = c.decodeNamed(r, v, int(h.bits))
-	case list:
+	case Array:
 		err = c.decodeList(r, v, int(h.bits))
 	default:
 		err = mismatch(c.Go, h)

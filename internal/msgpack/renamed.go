@@ -31,9 +31,9 @@ type FieldName struct {
 func unknownField(name, value []byte) typeinfo.UnknownField {
 	u := typeinfo.UnknownField{Name: name, Value: value}
 	switch kindOf(value[0]) {
-	case truth:
+	case Bool:
 		u.Kind = reflect.Bool
-	case text:
+	case String:
 		u.Kind = reflect.String
 	}
 	return u
@@ -78,12 +78,12 @@ func (r *reader) looksZero() bool {
 		return false
 	}
 	switch h.kind {
-	case octets: // an array of bytes, such as a UUID
+	case Bytes: // an array of bytes, such as a UUID
 		return !slices.ContainsFunc(r.bytes(h), func(c byte) bool { return c != 0 })
-	case extension:
+	case Extension:
 		t, ok := r.time(h)
 		return ok && t.Equal(time.Time{})
-	case list, dict:
+	case Array, Map:
 	default:
 		return h.bits == 0
 	}
@@ -92,7 +92,7 @@ func (r *reader) looksZero() bool {
 		return false
 	}
 	for range h.bits {
-		if h.kind == dict && (r.peek() != text || r.skip() != nil) {
+		if h.kind == Map && (r.peek() != String || r.skip() != nil) {
 			return false
 		}
 		if !r.looksZero() {

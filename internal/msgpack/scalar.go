@@ -34,9 +34,9 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 	switch {
 	case err != nil:
 		return err
-	case h.kind == truth:
+	case h.kind == Bool:
 		v.SetBool(h.bits != 0)
-	case h.kind != null:
+	case h.kind != Nil:
 		return mismatch(c.typ, h)
 	}
 	return nil
@@ -44,11 +44,11 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 
 func (c integer) decode(r *reader, v reflect.Value) error {
 	h, err := r.nextInteger()
-	isNegative := h.kind == signed && int64(h.bits) < 0
+	isNegative := h.kind == Int && int64(h.bits) < 0
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != signed && h.kind != unsigned:
+	case h.kind != Int && h.kind != Uint:
 		return mismatch(c.typ, h)
 	case v.CanInt() && (isNegative || h.bits <= math.MaxInt64) && !v.OverflowInt(int64(h.bits)):
 		v.SetInt(int64(h.bits))
@@ -65,7 +65,7 @@ func (c integer) decode(r *reader, v reflect.Value) error {
 func (c float) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	isSingle := v.Kind() == reflect.Float32
-	if err != nil || h.kind == null {
+	if err != nil || h.kind == Nil {
 		return err
 	}
 	f, ok := h.float()
@@ -73,12 +73,12 @@ func (c float) decode(r *reader, v reflect.Value) error {
 		return mismatch(c.typ, h)
 	}
 	v.SetFloat(f)
-	switch isFloat := h.kind == single || h.kind == double; {
+	switch isFloat := h.kind == Float32 || h.kind == Float64; {
 	case v.OverflowFloat(f):
 		return typeError(c.typ, "is too small for the encoded number")
 	case !isFloat && v.Float() != f:
 		return typeError(c.typ, "cannot represent the encoded integer exactly")
-	case isSingle && h.kind == double && !FitsSingle(f):
+	case isSingle && h.kind == Float64 && !FitsSingle(f):
 		return typeError(c.typ, "has fewer digits than the encoded number")
 	}
 	return nil
@@ -95,15 +95,15 @@ func FitsSingle(f float64) bool {
 func (r *reader) nextInteger() (head, error) {
 	if from := r.at; from < len(r.buf) && r.buf[from] <= math.MaxInt8 { // the most common case
 		r.at++
-		return head{kind: unsigned, bits: uint64(r.buf[from])}, nil
+		return head{kind: Uint, bits: uint64(r.buf[from])}, nil
 	}
 	h, err := r.next()
-	isFloat := h.kind == single || h.kind == double
+	isFloat := h.kind == Float32 || h.kind == Float64
 	if err != nil || !isFloat {
 		return h, err
 	}
 	if f, _ := h.float(); f == math.Trunc(f) && -1<<63 <= f && f < 1<<63 {
-		return head{kind: signed, bits: uint64(int64(f))}, nil
+		return head{kind: Int, bits: uint64(int64(f))}, nil
 	}
 	return h, nil
 }
@@ -111,13 +111,13 @@ func (r *reader) nextInteger() (head, error) {
 // float returns the number in h as a float64. ok is false if h is not a number or the conversion would be inexact.
 func (h head) float() (f float64, ok bool) {
 	switch h.kind {
-	case single:
+	case Float32:
 		return float64(math.Float32frombits(uint32(h.bits))), true
-	case double:
+	case Float64:
 		return math.Float64frombits(h.bits), true
-	case signed:
+	case Int:
 		return float64(int64(h.bits)), exact(min(h.bits, -h.bits))
-	case unsigned:
+	case Uint:
 		return float64(h.bits), exact(h.bits)
 	}
 	return 0, false
@@ -159,9 +159,9 @@ func (r *reader) octets(t reflect.Type) ([]byte, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case h.kind == null:
+	case h.kind == Nil:
 		return nil, nil
-	case h.kind != text && h.kind != octets:
+	case h.kind != String && h.kind != Bytes:
 		return nil, mismatch(t, h)
 	}
 	return r.bytes(h), nil
@@ -172,11 +172,11 @@ const timeID = 0xff
 
 func (timeCoder) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
-	if err != nil || h.kind == null {
+	if err != nil || h.kind == Nil {
 		return err
 	}
 	t, ok := r.time(h)
-	if h.kind == text { // the field was a string
+	if h.kind == String { // the field was a string
 		ok = t.UnmarshalText(r.bytes(h)) == nil
 	}
 	if !ok {
@@ -188,7 +188,7 @@ func (timeCoder) decode(r *reader, v reflect.Value) error {
 
 // time reads the 32-, 64- or 96-bit timestamp whose header is h. ok is false if the value is not a timestamp.
 func (r *reader) time(h head) (t time.Time, ok bool) {
-	if h.kind != extension || h.id != -1 {
+	if h.kind != Extension || h.id != -1 {
 		return t, false
 	}
 	return timeOf(r.bytes(h))

@@ -160,9 +160,9 @@ func (c *table) distinctUntyped(w *writer, all []entry) error {
 func (c *table) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
-	case err != nil || h.kind == null:
+	case err != nil || h.kind == Nil:
 		return err
-	case h.kind != dict:
+	case h.kind != Map:
 		return mismatch(c.typ, h)
 	}
 	if err := r.charge(h.bits, c.typ.Key()); err != nil {

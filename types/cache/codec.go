@@ -22,17 +22,7 @@ func codecOf[K comparable, V any](c *Cache[K, V]) Codec[V] {
 	if c.opts.Codec != nil {
 		return c.opts.Codec
 	}
-	return marshal.Default[V]{Mode: msgpack.Store}
-}
-
-func appendValue[V any](codec Codec[V], dst []byte, v V) (_ []byte, err error) {
-	defer msgpack.Recover(&err)
-	return codec.Append(dst, v)
-}
-
-func decodeValue[V any](codec Codec[V], b []byte) (_ V, err error) {
-	defer msgpack.Recover(&err)
-	return codec.Decode(b)
+	return marshal.Default[V]{}
 }
 
 // checkEncoding returns the reason why the cache cannot be saved or restored, or nil.
@@ -60,10 +50,7 @@ func (c *core) codecError(kind, cause error) error {
 		verb = "encode"
 	}
 	_, value := c.typed.types()
-	text := fmt.Sprintf("cannot %s a value of type %v", verb, value)
-	if why, ok := errors.AsType[*msgpack.Error](cause); ok { // the texts of other causes may contain the value
-		text += ": " + why.Error()
-	}
+	text := fmt.Sprintf("cannot %s a value of type %v%s", verb, value, msgpack.Reason(cause))
 	return &rewordedError{text, errors.Join(kind, cause)}
 }
 

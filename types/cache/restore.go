@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // A shard remembers this many removed keys, so that Restore does not bring back an older value. After that, Restore
@@ -55,7 +57,7 @@ func (c *Cache[K, V]) Restore(ctx context.Context, r io.Reader, maxStale time.Du
 		if !ok || isNaN(e.key) {
 			return 0, formatError("the input has a key that cannot be decoded")
 		}
-		if e.value, err = decodeValue(codec, rec.value); err != nil {
+		if e.value, err = marshal.DecodeWith(codec, rec.value); err != nil {
 			return 0, core.codecError(ErrDecode, err)
 		}
 		h.hash = hashKey(&core.hasher, e.key)

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"io"
 	"slices"
+
+	"github.com/residedb/reside/internal/marshal"
 )
 
 // Save writes the cache's values and their expiration times to w, for [Cache.Restore], and returns their number. It
@@ -22,7 +24,7 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer) (saved int, err err
 		if rec.key, ok = appendKey(rec.key, e.key); !ok {
 			return false, nil
 		}
-		rec.value, err = appendValue(codec, rec.value, e.value)
+		rec.value, err = marshal.AppendWith(codec, rec.value, e.value)
 		return true, err
 	})
 	return saved, c.core.fileError("save", err)

@@ -112,12 +112,7 @@ func (q *Queue[T]) decode(s *stored) (Job[T], error) {
 // A codecError is an error of a custom codec. Its message omits the cause, which may quote the value.
 type codecError struct{ kind, cause error }
 
-func (e codecError) Error() string {
-	if why := (*msgpack.Error)(nil); errors.As(e.cause, &why) { // its text has no value
-		return e.kind.Error() + ": " + why.Error()
-	}
-	return e.kind.Error()
-}
+func (e codecError) Error() string { return e.kind.Error() + msgpack.Reason(e.cause) }
 
 func (e codecError) Unwrap() []error { return []error{e.kind, e.cause} }
 

@@ -3,15 +3,12 @@ package table
 import (
 	"errors"
 	"reflect"
-	"slices"
-	"strings"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
-	"github.com/residedb/reside/internal/typeinfo"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -26,11 +23,11 @@ type recordCodec[V any] struct {
 func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
 	switch {
 	case c.custom != nil:
-		b, err = encodeCustom(c.custom, dst, v)
+		b, err = marshal.AppendWith(c.custom, dst, v)
 	case c.types.layout.IsMsgpack():
-		b, err = msgpack.AppendValue(dst, v, c.types.mode)
+		b, err = msgpack.AppendValue(dst, v, msgpack.Store)
 	default:
-		b, err = marshal.Default[V]{Mode: c.types.mode}.Append(dst, v)
+		b, err = marshal.Default[V]{}.Append(dst, v)
 	}
 	if err != nil || len(b) > maxRecordLen {
 		return dst, encodeError(reflect.TypeFor[V](), err)
@@ -38,30 +35,8 @@ func encode[V any](c recordCodec[V], dst []byte, v V) (b []byte, err error) {
 	return b, nil
 }
 
-// encodingMode returns msgpack.Accepted if the words of Options.Accept name each part of the type record that cannot be
-// stored.
-func encodingMode(record reflect.Type, accepted []string) msgpack.Mode {
-	if len(accepted) == 0 {
-		return msgpack.Store
-	}
-	for _, loss := range typeinfo.Msgpack.Of(record).Losses(typeinfo.Dropped).List {
-		isNamed := func(word string) bool {
-			return strings.HasPrefix(word+".", loss.Path+".") || strings.HasPrefix(loss.Path, word+".")
-		}
-		if !slices.ContainsFunc(accepted, isNamed) {
-			return msgpack.Store
-		}
-	}
-	return msgpack.Accepted
-}
-
 // maxRecordLen is the size of the largest encoded record. It leaves room for the index entries in a field's value.
 const maxRecordLen = engine.MaxString / 2
-
-func encodeCustom[V any](c types.Codec[V], dst []byte, v V) (b []byte, err error) {
-	defer msgpack.Recover(&err)
-	return c.Append(dst, v)
-}
 
 // decode decodes a record, and does not retain b. If skipped is not nil, decode sets it to true if the record is in
 // MessagePack, and has a field that V lacks.
@@ -74,7 +49,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	case c.types.layout.IsMsgpack(): // also for types.Strict
 		v, err = msgpack.RecordValue[V](b, c.types.acceptedFields, skipped)
 	case c.custom != nil:
-		v, err = decodeCustom(c.custom, b)
+		v, err = marshal.DecodeWith(c.custom, b)
 	default:
 		v, err = marshal.Default[V]{}.Decode(append([]byte{}, b...))
 	}
@@ -83,11 +58,6 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 		return zero, valueError(types.ErrDecode, "decode the record as", reflect.TypeFor[V](), err)
 	}
 	return v, nil
-}
-
-func decodeCustom[V any](c types.Codec[V], b []byte) (v V, err error) {
-	defer msgpack.Recover(&err)
-	return c.Decode(b)
 }
 
 // encodeError returns the error for a record of type t that the codec has rejected or, if cause is nil, is too long.
@@ -101,10 +71,7 @@ func encodeError(t reflect.Type, cause error) error {
 // valueError returns an error that matches kind and cause. It shows the text of cause only if that is known not to
 // contain a stored value.
 func valueError(kind error, action string, t reflect.Type, cause error) error {
-	text := "cannot " + action + " " + t.String()
-	if why, ok := errors.AsType[*msgpack.Error](cause); ok {
-		text += ": " + why.Error()
-	}
+	text := "cannot " + action + " " + t.String() + msgpack.Reason(cause)
 	if errors.Is(cause, msgpack.ErrUnknownField) {
 		text += ", or add it to Options.Accept"
 	}

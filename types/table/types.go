@@ -27,9 +27,7 @@ type recordTypes struct {
 	layout *layout.Layout
 	flat   msgpack.Flat // a fast path for decoding; zero unless the records are in MessagePack
 
-	// What Options.Accept means to the default codec.
-	mode           msgpack.Mode
-	acceptedFields map[msgpack.FieldName]bool
+	acceptedFields map[msgpack.FieldName]bool // the removed fields that Options.Accept names
 
 	fingerprint string
 	accepted    []string
@@ -45,7 +43,6 @@ func (r *recordTypes) init(record, codec reflect.Type, accept string) {
 		r.flat = msgpack.FlatFor(record)
 	}
 	r.accepted = strings.Fields(strings.ReplaceAll(accept, ",", " "))
-	r.mode = encodingMode(record, r.accepted)
 	r.acceptedFields = r.layout.AcceptedFields(r.accepted)
 }
 

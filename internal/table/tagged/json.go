@@ -2,10 +2,10 @@ package tagged
 
 import (
 	"bytes"
-	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/internal/marshal"
 )
@@ -80,10 +80,23 @@ func Unquote(value []byte) ([]byte, error) {
 }
 
 // AppendString appends the JSON string for s, which must be UTF-8. It escapes only what JSON requires, so that grep
-// finds the text.
+// finds the text. The checksums in exports depend on its escapes, which are not those of jsontext.
 func AppendString(dst, s []byte) []byte {
-	dst, _ = jsontext.AppendQuote(dst, s)
-	return dst
+	dst = append(dst, '"')
+	start := 0
+	for i, c := range s {
+		if c >= ' ' && c != '"' && c != '\\' {
+			continue
+		}
+		dst = append(dst, s[start:i]...)
+		start = i + 1
+		if short := strings.IndexByte("\"\\\n\r\t", c); short >= 0 {
+			dst = append(dst, '\\', `"\nrt`[short])
+		} else {
+			dst = fmt.Appendf(dst, `\u%04x`, c)
+		}
+	}
+	return append(append(dst, s[start:]...), '"')
 }
 
 // Plain returns the text of a string or of a tagged scalar, without quotes or tag. It returns other JSON as it is, also

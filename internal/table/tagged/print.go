@@ -36,25 +36,37 @@ func appendValue(dst, b []byte, depth int) (_, rest []byte, ok bool) {
 	n := int(it.Bits)
 	switch {
 	case it.Kind == msgpack.Array:
-		return appendArray(dst, rest, n, depth+1)
+		return appendAll(dst, rest, "[", n, appendValue, "]", depth+1)
 	case hasPlainNames(rest, n):
-		return appendObject(dst, rest, n, depth+1)
+		return appendAll(dst, rest, "{", n, appendMember, "}", depth+1)
 	}
-	return appendPairs(dst, rest, n, depth+1)
+	return appendAll(dst, rest, `{"`+tagMap+`":[`, n, appendPair, "]}", depth+1)
 }
 
-// appendArray is like appendValue for the n elements at the start of b.
-func appendArray(dst, b []byte, n, depth int) (_, rest []byte, ok bool) {
-	dst = append(dst, '[')
+// An appender is like appendValue for one element of an array, or one entry of a map.
+type appender func(dst, b []byte, depth int) (_, rest []byte, ok bool)
+
+// appendAll is like appendValue for the n parts at the start of b, which it puts between start and end.
+func appendAll(dst, b []byte, start string, n int, appendPart appender, end string, depth int) (_, rest []byte, ok bool) {
+	dst = append(dst, start...)
 	for i := range n {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst, b, ok = appendValue(dst, b, depth); !ok {
+		if dst, b, ok = appendPart(dst, b, depth); !ok {
 			return dst, nil, false
 		}
 	}
-	return append(dst, ']'), b, true
+	return append(dst, end...), b, true
+}
+
+func appendMember(dst, b []byte, depth int) (_, rest []byte, ok bool) {
+	name, value, _ := msgpack.CutItem(b)
+	return appendValue(append(AppendString(dst, name.Data), ':'), value, depth)
+}
+
+func appendPair(dst, b []byte, depth int) (_, rest []byte, ok bool) {
+	return appendAll(dst, b, "[", 2, appendValue, "]", depth)
 }
 
 // hasPlainNames reports whether the n entries at the start of b can be the members of a JSON object.
@@ -73,36 +85,6 @@ func hasPlainNames(b []byte, n int) bool {
 	// A marshal method can write a name twice.
 	slices.SortFunc(names, bytes.Compare)
 	return len(slices.CompactFunc(names, bytes.Equal)) == n
-}
-
-// appendObject is like appendValue for the n entries at the start of b, which have plain names.
-func appendObject(dst, b []byte, n, depth int) (_, rest []byte, ok bool) {
-	dst = append(dst, '{')
-	for i := range n {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		name, value, _ := msgpack.CutItem(b)
-		dst = append(AppendString(dst, name.Data), ':')
-		if dst, b, ok = appendValue(dst, value, depth); !ok {
-			return dst, nil, false
-		}
-	}
-	return append(dst, '}'), b, true
-}
-
-// appendPairs is like appendObject for entries with any keys.
-func appendPairs(dst, b []byte, n, depth int) (_, rest []byte, ok bool) {
-	dst = append(dst, `{"`+tagMap+`":[`...)
-	for i := range n {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		if dst, b, ok = appendArray(dst, b, 2, depth); !ok {
-			return dst, nil, false
-		}
-	}
-	return append(dst, "]}"...), b, true
 }
 
 func appendScalar(dst []byte, it msgpack.Item) []byte {
