@@ -40,12 +40,12 @@
 // A write fails with [ErrEncode], and stores nothing, if the type has a part that the default encoding cannot store,
 // such as an unexported field. The tag msgpack:"-" omits a field. It is implied for fields without size, for the Mutex,
 // RWMutex, Once, WaitGroup, Cond and Pool of package sync, and for the bookkeeping of protocol buffers. The tag
-// reside:"exported" omits the unexported fields within a field, at any depth, and allows nil functions and channels
-// there. Values in interfaces are checked when they are written. Cyclic values, and pointers to a nil pointer, slice or
-// map, fail too. The encoding ignores json tags; see [Strict].
+// reside:"exported" omits the unexported fields within a field, at any depth, and in MessagePack allows nil functions
+// and channels there. Values in interfaces are checked when they are written. Cyclic values, and pointers to a nil
+// pointer, slice or map, fail too. The encoding ignores json tags; see [Strict].
 //
-// A marshal method is ignored if it has no unmarshal method, or if a struct with other exported fields inherits it from
-// an embedded one, such as a time.Time.
+// The default encoding ignores a marshal method that has no unmarshal method, or that a struct with other exported
+// fields inherits from an embedded one, such as a time.Time.
 //
 // Some values are normalized:
 //

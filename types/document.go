@@ -2,7 +2,7 @@ package types
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"math"
 	"reflect"
 	"strconv"
@@ -21,10 +21,10 @@ import (
 // T is the type of the values at the path, which are converted by encoding/json. Use [encoding/json.RawMessage] for their
 // text. If the path has several matches, a write changes all of them. The methods for TTLs apply to the whole key.
 //
-// A write returns [ErrEncode] if a part of the value would be lost, as an unexported field or invalid UTF-8 would. A
-// number is stored as a 64-bit integer or a float64, so that includes a number with more digits. In an interface, an
-// integer that a float64 would round is returned as an int64 or a uint64. A read returns [ErrDecode] if a field that has
-// no name in a json tag seems to have been renamed.
+// A write returns [ErrEncode] if a part of the value would be lost, as an unexported field or invalid UTF-8 would, or if T
+// could not read it, as with MarshalText but no UnmarshalText. A number is stored as a 64-bit integer or a float64, so
+// one with more digits is rejected too. In an interface, an integer that a float64 would round is returned as an int64 or
+// a uint64. A read returns [ErrDecode] if a field that has no name in a json tag seems to have been renamed.
 //
 // A method takes time proportional to the size of the values that it reads or writes, and to the number of values
 // that the path visits. For a path of names and indexes, that number is the path's length.
@@ -125,7 +125,7 @@ func (d Document[T]) Append(ctx context.Context, more T) (length int64, err erro
 // floating-point numbers.
 //
 // If T is an integer type, Add returns [store.ErrNotInteger] for any other delta, and [store.ErrOverflow] if a sum does
-// not fit T. On a remote store, that check of a type other than int64 can miss a concurrent write.
+// not fit in T and an int64.
 //
 // Redis: JSON.NUMINCRBY
 func (d Document[T]) Add(ctx context.Context, delta float64) (sum float64, err error) {
@@ -229,6 +229,9 @@ func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (leng
 	return n.Int(), err
 }
 
+var errFraction = error(arg.Error{Kind: store.ErrNotInteger,
+	Message: "delta for an integer type must be a whole number of at most 2^53"})
+
 // addTo is like add, but fails if the type t could not read a sum.
 func (p *documentPath) addTo(ctx context.Context, h *rawHandle, t reflect.Type, delta float64) (sum float64, err error) {
 	d := describeType(typeinfo.Indirect(t))
@@ -238,20 +241,20 @@ func (p *documentPath) addTo(ctx context.Context, h *rawHandle, t reflect.Type, 
 	case d.format() != marshal.Int && d.format() != marshal.Uint:
 		return p.add(ctx, h, delta)
 	case delta != math.Trunc(delta) || math.Abs(delta) > 1<<53:
-		return 0, command.WithKeys(store.ErrNotInteger, h.key())
+		return 0, command.WithKeys(errFraction, h.key())
 	case d == int64Descriptor: // the command itself checks that range
 		return p.add(ctx, h, delta)
 	}
 
 	err = h.tgt.Atomically(ctx, h.key(), func(ctx context.Context, at *command.Target) error {
 		in := h.withTarget(at).raw
-		var matches []json.RawMessage
+		var matches []jsontext.Value
 		if _, err := p.get(ctx, &in, &matches); err != nil {
 			return err
 		}
 		for _, match := range matches {
 			old, isInteger := arg.ParseInt(match)
-			if isInteger && !d.integerRange().HasSum(old, int64(delta)) {
+			if match.Kind() == '0' && (!isInteger || !d.integerRange().HasSum(old, int64(delta))) {
 				return command.WithKeys(store.ErrOverflow, in.key())
 			}
 		}

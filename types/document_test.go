@@ -80,6 +80,9 @@ func TestDocumentAddLeavesIntegersReadable(t *testing.T) {
 		_, err := all.Add(ctx, delta)
 		require.ErrorIs(t, err, store.ErrOverflow)
 	}
+	require.NoError(t, types.NewDocument[any](s, "large").Set(ctx, uint64(math.MaxUint64-1)))
+	_, err := types.NewDocumentPath[uint8](s, "large", "$").Add(ctx, 1)
+	require.ErrorIs(t, err, store.ErrOverflow)
 	sum, err := all.Add(ctx, 5)
 	require.NoError(t, err)
 	require.EqualValues(t, 6, sum)

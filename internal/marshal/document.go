@@ -34,9 +34,25 @@ func EncodeDocument(p any) (text []byte, err error) {
 
 	c := valueChecker{checksNumbers: hasLongNumber(text)}
 	if c.checksNumbers || t.Losses(typeinfo.Untyped).List != nil {
-		err = c.check(t, v) // Marshal has rejected cycles
+		if err := c.check(t, v); err != nil { // Marshal has rejected cycles
+			return nil, err
+		}
 	}
-	return text, err
+	if mayBeUnreadable(t) {
+		if err := DecodeJSON(text, reflect.New(v.Type()).Interface()); err != nil {
+			return nil, msgpack.Explain("the type could not read its own JSON"+msgpack.Reason(err), err)
+		}
+	}
+	return text, nil
+}
+
+// mayBeUnreadable reports whether t has a part that encoding/json can write, but may not read.
+func mayBeUnreadable(t *typeinfo.Type) bool {
+	hasMap := slices.ContainsFunc(t.Parts, func(part *typeinfo.Type) bool { return part.Key != nil })
+	return slices.ContainsFunc(t.Parts, func(part *typeinfo.Type) bool {
+		hasDynamicType := part.Go.Kind() == reflect.Interface && part.Go.NumMethod() > 0
+		return hasDynamicType || (part.Write != "" && part.Read == "") || (part.NeedsAddress && hasMap)
+	})
 }
 
 // A valueChecker finds the losses that the type of a value does not show.
@@ -54,6 +70,10 @@ func (c valueChecker) check(t *typeinfo.Type, v reflect.Value) error {
 		return nil
 	case v.Kind() == reflect.Interface:
 		return c.checkDynamic(v.Elem())
+	case t.NeedsAddress && !v.CanAddr():
+		if t = t.ByKind(); !c.isPartial && t.Losses(typeinfo.Dropped).List != nil {
+			return explainf("JSON would not call the marshal method of %s in a map or an interface; store a pointer", t.Go)
+		}
 	case t.Write != "" || t.Go == reflect.TypeFor[json.Number]():
 		return c.checkNumbers(t, v)
 	case t.Read != "":
@@ -61,11 +81,8 @@ func (c valueChecker) check(t *typeinfo.Type, v reflect.Value) error {
 	}
 
 	for _, f := range t.Fields {
-		field, ok := f.In(addressable(v), false)
+		field, _ := v.FieldByIndexErr(f.Index) // it is invalid within a nil pointer
 		within := valueChecker{c.checksNumbers, c.isPartial || f.IsPartial}
-		if !ok {
-			continue
-		}
 		if err := within.check(f.Type, field); err != nil {
 			return msgpack.PrefixPath(f.Name, err)
 		}
@@ -101,21 +118,14 @@ func (c valueChecker) checkNumbers(t *typeinfo.Type, v reflect.Value) error {
 	if !c.checksNumbers || t.Write == typeinfo.TextMethod {
 		return nil
 	}
-	text, err := json.Marshal(addressable(v).Addr().Interface())
+	if v.CanAddr() {
+		v = typeinfo.Settable(v).Addr()
+	}
+	text, err := json.Marshal(v.Interface())
 	if err == nil && hasScalar(text, func(s string) bool { return jsontext.Value(s).Kind() == '0' && !keepsNumber(s, t) }) {
 		return msgpack.Explain("a document would round a number with so many digits; store it as a string", nil)
 	}
 	return nil
-}
-
-// addressable returns v, or a copy of it that has an address.
-func addressable(v reflect.Value) reflect.Value {
-	if v.CanAddr() {
-		return v
-	}
-	copied := reflect.New(v.Type()).Elem()
-	copied.Set(v)
-	return copied
 }
 
 // Every decimal number with up to exactDigits digits is the text of a float64, and each float64 has a text with up to

@@ -3,9 +3,11 @@ package marshal
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"math/big"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +28,11 @@ func (o optionalTime) MarshalJSON() ([]byte, error) {
 	return o.Time.MarshalJSON()
 }
 
+func (o *optionalTime) UnmarshalJSON(b []byte) error {
+	o.valid = string(b) != "null"
+	return o.Time.UnmarshalJSON(b)
+}
+
 func TestDocumentRejectsWhatItWouldDrop(t *testing.T) {
 	type Named struct{ ID, Name string }
 	hundredEther, _ := new(big.Int).SetString("100000000000000000000", 10)
@@ -33,7 +40,14 @@ func TestDocumentRejectsWhatItWouldDrop(t *testing.T) {
 		v    any
 		want string
 	}{
-		{purse{}, `the field cents would be lost because it is unexported; omit such a field with the tag json:"-"`},
+		{purse{}, `the field cents would be lost because it is unexported; if you cannot change the type`},
+		{struct {
+			Last event `reside:"exported"`
+		}{}, `declare the embedded field with a name, or omit such a field with the tag json:"-"`},
+		{withOld[status]{}, "could not read its own JSON: JSON value at offset 22 cannot be decoded as marshal.status"},
+		{withOld[fmt.Stringer]{1, time.Second}, "could not read its own JSON"},
+		{map[string]big.Int{"a": *big.NewInt(5)}, "could not read its own JSON"},
+		{map[string]any{"a": *big.NewInt(5)}, "store a pointer"},
 		{map[string][]*token{}, `reside:"exported"`},
 		{event{}, "the field Name would be lost because its struct inherits"},
 		{struct{ Last *event }{}, "the field Last.Name "},
@@ -68,9 +82,14 @@ func TestDocumentStoresOrdinaryValues(t *testing.T) {
 	}
 	for want, v := range map[string]any{
 		`{"Token":{"Access":"t"},"Extra":{"Access":"u"}}`: login{Token: &token{"t", 1}, Extra: token{"u", 2}},
-		`{"Name":"<a&b>"}`:                                &message{Name: "<a&b>", sizeCache: 1},
-		`["1970-01-01T00:00:01Z",null]`:                   []optionalTime{{oneSecond, true}, {}},
-		`{"s":"active"}`:                                  map[string]any{"s": status(1)},
+		`{"Name":"<a&b>"}`:              &message{Name: "<a&b>", sizeCache: 1},
+		`["1970-01-01T00:00:01Z",null]`: []optionalTime{{oneSecond, true}, {}},
+		`{"N":0}`: &struct {
+			sync.Mutex
+			N int
+			S fmt.Stringer `json:",omitempty"`
+		}{},
+		`{"s":"active"}`: map[string]any{"s": status(1)},
 		`[100000000000000000000,0.30000000000000004]`:     []float64{1e20, math.Nextafter(0.3, 1)},
 		`[18446744073709551615]`:                          []*big.Int{new(big.Int).SetUint64(math.MaxUint64)},
 		`[0.10000000000000001,"12345678901234567890123"]`: json.RawMessage(`[0.10000000000000001,"12345678901234567890123"]`),

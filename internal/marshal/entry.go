@@ -185,9 +185,9 @@ func (l *Layout) checkUnknown(pairs [][]byte, decoded []bool) error {
 			continue
 		}
 
-		// The text of a bool can also be that of a string, and a pointer to a bool has one byte too.
+		// The text of a bool can also be that of a string. The last two are pointers to bools.
 		u := typeinfo.UnknownField{Name: pairs[i], Value: pairs[i+1]}
-		if len(u.Value) > 1 && !bytes.EqualFold(u.Value, []byte("true")) {
+		if !slices.Contains([]string{"0", "1", "true", "\xc2", "\xc3"}, string(u.Value)) {
 			u.Kind = reflect.String
 		}
 		unknown = append(unknown, u)

@@ -35,7 +35,7 @@ func TestHashLayoutRejectsTypes(t *testing.T) {
 	reject(reflect.TypeFor[*visitor](), "not a struct")
 	reject(reflect.TypeFor[struct{}](), "no field")
 	reject(reflect.TypeFor[struct{ Age int }](),
-		`the field Age has no name in a redis tag, so go-redis would skip it; omit such a field with the tag redis:"-"`)
+		`the field Age has no name in a redis tag, so go-redis would skip it; add one, or omit such a field with the tag redis:"-"`)
 	reject(reflect.TypeFor[struct {
 		Age int `redis:",omitempty"`
 	}](), "Age has no name")

@@ -42,7 +42,7 @@ func requireRejected(t *testing.T, v any, field string) {
 	t.Helper()
 	_, valueErr := Append(nil, v)
 	_, entryErr := encodeEntry(v)
-	for _, part := range []string{"the field " + field + " ", `msgpack:"-"`, `reside:"exported"`} {
+	for _, part := range []string{"the field " + field + " ", `msgpack:"-"`} {
 		require.ErrorContains(t, valueErr, part, "%T", v)
 		require.ErrorContains(t, entryErr, part, "%T", v)
 	}

@@ -93,12 +93,18 @@ func TestTagAppliesOnlyToItsField(t *testing.T) {
 		A token `reside:"export"`
 	}{}, "A")
 
+	_, err := Append(nil, token{})
+	require.ErrorContains(t, err, `hold or embed it in a field with the tag reside:"exported"`)
+	require.NotContains(t, err.Error(), "codec")
+	_, err = Append(nil, withOld[url.Userinfo]{})
+	require.NotContains(t, err.Error(), "reside:\"", "expected no advice that would store nothing")
+
 	type hooks struct{ Done func() }
 	type client struct {
 		Hooks hooks `reside:"exported"`
 	}
 	requireStoredWhole(t, client{})
-	_, err := Append(nil, client{hooks{func() {}}})
+	_, err = Append(nil, client{hooks{func() {}}})
 	require.ErrorContains(t, err, "Hooks.Done")
 }
 

@@ -76,6 +76,13 @@ func TestOptionalFieldWithSimilarNameFailsTheRead(t *testing.T) {
 		Name, Role string
 		UserID     int `msgpack:"user_id"`
 	}{UserID: 7}, "field user_id", "field UserID")
+	requireReadFails[struct {
+		IDs  [2]int `msgpack:",omitempty"`
+		Name string
+	}](t, struct {
+		Name string
+		Ids  [2]int
+	}{Ids: [2]int{1, 2}}, "field Ids")
 	requireReads[session](t, struct {
 		Name, Role string
 		UserId     int
@@ -88,6 +95,7 @@ func TestOptionalFieldWithSimilarNameFailsTheRead(t *testing.T) {
 
 func TestBoolIsNoRenamedText(t *testing.T) {
 	requireReads[withNew[bool]](t, withOld[string]{1, "555"})
+	requireReads[withNew[bool]](t, withOld[string]{1, "b"})
 	requireReads[withNew[*bool]](t, withOld[string]{1, "555"})
 	requireReadFails[withNew[bool]](t, withOld[bool]{1, true})
 	requireReadFails[struct {

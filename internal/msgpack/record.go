@@ -203,7 +203,8 @@ func (c *record) decodeRest(r *reader, v reflect.Value, passed, decoded, n int) 
 		return nil
 	}
 	for i, f := range c.fields[:passed] {
-		s.Decoded[i] = s.Decoded[i] || !f.OmitEmpty || f.isPresent(r.kit, v)
+		at, ok := f.In(v, false) // an omitted field has stayed empty
+		s.Decoded[i] = s.Decoded[i] || !f.OmitEmpty || (ok && !typeinfo.IsEmpty(at))
 	}
 	s.Unknown = unknown
 	return c.checkUnknown(r, s)

@@ -106,13 +106,11 @@ func resolveHash(b *builder, t *Type) {
 		delete(options, "omitempty")
 		switch {
 		case !f.IsTagged && field.Anonymous:
-			t.addLoss(Dropped, field.Name, "is embedded, so go-redis would skip it; declare its fields in the struct itself")
+			t.addLoss(misplaced, field.Name, "is embedded, so go-redis would skip it", "declare its fields in the struct, or ")
 		case !f.IsTagged:
-			t.addLoss(Dropped, field.Name, "has no name in a redis tag, so go-redis would skip it")
+			t.addLoss(misplaced, field.Name, "has no name in a redis tag, so go-redis would skip it", "add one, or ")
 		case len(options) > 0:
-			t.addLoss(Dropped, field.Name, "has an option other than omitempty in its redis tag"+keepName)
+			t.addLoss(misplaced, field.Name, "has an option other than omitempty, which has no effect", removeOption)
 		}
 	}
 }
-
-const keepName = ", which would have no effect (to rename a field, keep its stored name in the tag)"

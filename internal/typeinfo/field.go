@@ -130,7 +130,7 @@ func directFields(t *Type) (fields []*Field) {
 		f.path = f.Name
 
 		if option != "" && !f.IsPartial {
-			t.addLoss(Dropped, f.path, `has a reside tag other than reside:"exported"`)
+			t.addLoss(misplaced, f.path, `has a reside tag other than reside:"exported"`, "correct it, or ")
 		}
 		switch {
 		case f.usage == excluded:
@@ -138,10 +138,18 @@ func directFields(t *Type) (fields []*Field) {
 		case f.usage != skipped:
 			fields = append(fields, f)
 		case f.HasData && !isUnknownFields(t.Go, field):
-			t.addLoss(Dropped, field.Name, "would be lost because it is unexported")
+			t.addLoss(unreachable, field.Name, "would be lost because it is unexported", t.exportAdvice())
 		}
 	}
 	return fields
+}
+
+// exportAdvice returns the advice for an unexported field of t.
+func (t *Type) exportAdvice() string {
+	if t.encoding.tag == "redis" || !slices.ContainsFunc(reflect.VisibleFields(t.Go), reflect.StructField.IsExported) {
+		return "export it, or "
+	}
+	return storeExported
 }
 
 // excludedNames returns the names under which f may have been stored before a tag omitted it.
@@ -178,8 +186,8 @@ func (f *Field) promote(inner []*Field) (outer []*Field) {
 func (t *Type) inline(f *Field, inner *Type) {
 	t.Fields = append(t.Fields, f.promote(inner.Fields)...)
 	for _, loss := range inner.ownLosses {
-		if loss.kind != Dropped || !f.IsPartial {
-			t.addLoss(loss.kind, joinPath(f.path, loss.Path), loss.why)
+		if f.HasData && (loss.kind != unreachable || !f.IsPartial) {
+			t.addLoss(loss.kind, joinPath(f.path, loss.Path), loss.why, loss.advice)
 		}
 	}
 }

@@ -31,15 +31,19 @@ var Text = &Encoding{tag: "msgpack", methods: func(t *Type) {
 	t.checkInherited(&textMethod)
 }}
 
-// checkInherited returns the fields of t that m, which may be nil, drops, and adds their losses.
-func (t *Type) checkInherited(m *method) (dropped []reflect.StructField) {
-	if m != nil {
-		dropped = m.dropped(t.Go, t.encoding.tag, 0)
+// checkInherited adds the losses of the fields of t that m, which may be nil, drops.
+func (t *Type) checkInherited(m *method) {
+	if m == nil {
+		return
 	}
-	for _, f := range dropped {
-		t.addLoss(Dropped, f.Name, "would be lost because its struct inherits the marshal method of an embedded field")
+	for _, f := range m.dropped(t.Go, t.encoding.tag, 0) {
+		const why = "would be lost because its struct inherits the marshal method of an embedded field"
+		if f.IsExported() || f.Anonymous {
+			t.addLoss(misplaced, f.Name, why, nameEmbedded)
+		} else {
+			t.addLoss(unreachable, f.Name, why, storeExported)
+		}
 	}
-	return dropped
 }
 
 // maxDepth ends the search in a recursive type.

@@ -43,6 +43,8 @@ func jsonMethods(t *Type) {
 		t.Read = TextMethod
 	}
 	if t.Write != "" {
+		t.NeedsAddress = !implements[json.Marshaler](t.Go) && !implements[jsonv2.MarshalerTo](t.Go) &&
+			!implements[encoding.TextMarshaler](t.Go) && !implements[encoding.TextAppender](t.Go)
 		t.checkInherited(&jsonMethod)
 	}
 }
@@ -74,7 +76,7 @@ func resolveJSON(b *builder, t *Type) {
 	for i, f := range candidates {
 		winner := dominantField(candidates, f.Name)
 		if winner != f && f.HasData && !f.IsPartial {
-			t.addLoss(Dropped, f.path, "would be lost because another field has its name")
+			t.addLoss(misplaced, f.path, "would be lost because another field has its name", nameEmbedded)
 		}
 		if winner == nil || hasName(candidates[:i], f.Name) {
 			continue
@@ -82,7 +84,7 @@ func resolveJSON(b *builder, t *Type) {
 
 		tag := parseTag(t.Go.FieldByIndex(winner.Index).Tag.Get("json"))
 		if tag.has("alias") {
-			t.addLoss(Dropped, winner.path, "has an alias in its json tag"+keepName)
+			t.addLoss(misplaced, winner.path, "has an alias in its json tag, which has no effect", removeOption)
 		}
 		t.IsOpen = t.IsOpen || tag.has("embed")
 		stored := winner.Go
@@ -104,7 +106,7 @@ func collectJSON(t *Type, outer []reflect.Type) {
 		}
 		inner := &Type{Go: Indirect(f.Go), encoding: t.encoding}
 		if slices.Contains(outer, inner.Go) {
-			t.addLoss(Dropped, f.path, "would be lost because it embeds its own struct")
+			t.addLoss(misplaced, f.path, "would be lost because it embeds its own struct", nameEmbedded)
 			continue
 		}
 		collectJSON(inner, outer)

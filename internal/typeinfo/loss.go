@@ -13,19 +13,23 @@ import (
 // A LossKind is a set of reasons why a part of a type is not stored as a program may expect.
 type LossKind uint8
 
-// The kinds of losses. The tag reside:"exported" accepts those of the kind Dropped within its field.
+// The kinds of losses.
 const (
-	Dropped        LossKind = 1 << iota // its value is not stored
+	unreachable    LossKind = 1 << iota // it is unexported, or a function or the like; the tag reside:"exported" accepts that
+	misplaced                           // it is exported, but a method, a name or a tag keeps it from being stored
 	Untyped                             // it is an interface, which does not restore the type of its value
 	HiddenFromJSON                      // it is stored in spite of the tag json:"-"
+
+	Dropped = unreachable | misplaced // its value is not stored
 )
 
 // A Loss is a part of a type that cannot be stored.
 type Loss struct {
 	// Path has the names of the fields that lead to the part, such as "Items[].price". It is "" for the whole type.
-	Path string
-	kind LossKind
-	why  string
+	Path   string
+	kind   LossKind
+	why    string
+	advice string // the remedies other than omitting the field, which end with a conjunction
 }
 
 // Losses has the losses of a type in one encoding. The zero value has none.
@@ -45,9 +49,17 @@ func (t *Type) Losses(kinds LossKind) Losses {
 	return losses
 }
 
-func (t *Type) addLoss(kind LossKind, path, why string) {
-	t.ownLosses = append(t.ownLosses, Loss{path, kind, why})
+func (t *Type) addLoss(kind LossKind, path, why, advice string) {
+	t.ownLosses = append(t.ownLosses, Loss{path, kind, why, advice})
 }
+
+// The advice for several losses.
+const (
+	storeExported = `if you cannot change the type, hold or embed it in a field with the tag reside:"exported", ` +
+		"which stores only its exported parts, or "
+	nameEmbedded = "declare the embedded field with a name, or "
+	removeOption = "remove the option, and keep the stored name of a renamed field, or "
+)
 
 func hasType(t reflect.Type, which string) string {
 	return "has the type " + t.String() + ", which " + which
@@ -70,8 +82,9 @@ func (t *Type) findLosses() (losses []Loss) {
 		}
 		visited[v] = true
 		for _, loss := range t.localLosses(fieldOf(path) != "") {
-			if loss.kind != Dropped || !v.isPartial {
-				losses = append(losses, Loss{joinPath(path, loss.Path), loss.kind, loss.why})
+			loss.Path = joinPath(path, loss.Path)
+			if loss.kind != unreachable || !v.isPartial {
+				losses = append(losses, loss)
 			}
 		}
 
@@ -93,7 +106,7 @@ func (t *Type) findLosses() (losses []Loss) {
 // localLosses returns the losses of t without those of its parts. inField tells whether t occurs within a struct.
 func (t *Type) localLosses(inField bool) []Loss {
 	kind := t.Go.Kind()
-	isOpaque := t.Names != nil && len(t.Fields) == 0 && t.ownLosses != nil
+	isOpaque := t.Names != nil && len(t.Fields) == 0 && t.ownLosses != nil && t.ownLosses[0].kind == unreachable
 	hasNoForm := kind == reflect.Func || kind == reflect.Chan || kind == reflect.UnsafePointer ||
 		kind == reflect.Complex64 || kind == reflect.Complex128
 	isMsgpack := t.encoding.tag == "msgpack" && t.encoding.parts == nil
@@ -101,13 +114,15 @@ func (t *Type) localLosses(inField bool) []Loss {
 	case t.encoding.tag == "": // the codec is unknown
 		return nil
 	case kind == reflect.Interface:
-		return []Loss{{"", Untyped, hasType(t.Go, "is an interface")}}
+		return []Loss{{"", Untyped, hasType(t.Go, "is an interface"), ""}}
 	case (isOpaque || hasNoForm) && isMsgpack && isRegistered(t.Go):
 		return nil
-	case hasNoForm && t.Write == "":
-		return []Loss{{"", Dropped, hasType(t.Go, "cannot be encoded")}}
+	case hasNoForm && isMsgpack && t.Write == "":
+		return []Loss{{"", unreachable, hasType(t.Go, "cannot be encoded"), storeExported}}
+	case hasNoForm && t.Write == "": // JSON fails even if it is nil
+		return []Loss{{"", unreachable, hasType(t.Go, "cannot be encoded"), ""}}
 	case isOpaque && inField: // it is usually another package's type, so the user can change only the field that holds it
-		return []Loss{{"", Dropped, hasType(t.Go, "has no exported fields")}}
+		return []Loss{{"", unreachable, hasType(t.Go, "has no exported fields"), ""}}
 	}
 	return t.ownLosses
 }
@@ -131,17 +146,15 @@ const maxShown = 5
 func (l Losses) String() string {
 	var parts []string
 	remedies := "use a codec that stores it"
-	for _, loss := range l.List[:min(len(l.List), maxShown)] {
+	for i, loss := range l.List[:min(len(l.List), maxShown)] {
 		field := fieldOf(loss.Path)
 		if field == "" {
 			parts = append(parts, "the value "+loss.why)
 			continue
 		}
 		parts = append(parts, "the field "+field+" "+loss.why)
-		remedies = fmt.Sprintf(`omit such a field with the tag %s:"-"`, l.encoding.tag)
-		if loss.kind == Dropped && l.encoding.tag != "redis" {
-			remedies += ` or, to store the exported parts of a type that you cannot change, hold or embed it in a field ` +
-				`with the tag reside:"exported"`
+		if i == 0 || loss.advice != "" {
+			remedies = fmt.Sprintf(`%somit such a field with the tag %s:"-"`, loss.advice, l.encoding.tag)
 		}
 	}
 	if more := len(l.List) - len(parts); more > 0 {

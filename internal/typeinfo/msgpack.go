@@ -77,14 +77,14 @@ func (t *Type) addHiddenFields() {
 		field := t.Go.FieldByIndex(f.Index)
 		_, isTagged := field.Tag.Lookup("msgpack")
 		if len(f.Index) == 1 && f.HasData && !isTagged && field.Tag.Get("json") == "-" {
-			t.addLoss(HiddenFromJSON, f.path, `has the tag json:"-", but would be stored`)
+			t.addLoss(HiddenFromJSON, f.path, `has the tag json:"-", but would be stored`, "")
 		}
 	}
 }
 
 func (t *Type) addDuplicate() {
 	if t.Duplicate != "" {
-		t.addLoss(Dropped, "", hasType(t.Go, "has two fields with the encoded name "+t.Duplicate))
+		t.addLoss(misplaced, "", hasType(t.Go, "has two fields with the encoded name "+t.Duplicate), "")
 	}
 }
 
@@ -132,8 +132,8 @@ func msgpackMethods(t *Type) {
 	}
 
 	// A struct whose exported fields an inherited method would drop is stored field by field.
-	dropped := t.checkInherited(write)
-	if slices.ContainsFunc(dropped, func(f reflect.StructField) bool { return f.IsExported() || f.Anonymous }) {
+	t.checkInherited(write)
+	if slices.ContainsFunc(t.ownLosses, func(loss Loss) bool { return loss.kind == misplaced }) {
 		*t = Type{Go: t.Go, encoding: t.encoding, Unused: t.Write, IsInherited: true}
 	}
 

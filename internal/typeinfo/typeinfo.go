@@ -36,6 +36,8 @@ type Type struct {
 	// result. It either has no unmarshal method or, if IsInherited is true, encodes only an embedded field.
 	Unused      Method
 	IsInherited bool
+	// NeedsAddress reports that JSON calls the marshal method only if the value is addressable.
+	NeedsAddress bool
 
 	Key, Elem *Type // of a map; a slice or an array has only Elem
 
@@ -182,7 +184,9 @@ func Indirect(t reflect.Type) reflect.Type {
 }
 
 // Has reports whether a pointer to t implements I.
-func Has[I any](t reflect.Type) bool { return reflect.PointerTo(t).Implements(reflect.TypeFor[I]()) }
+func Has[I any](t reflect.Type) bool { return implements[I](reflect.PointerTo(t)) }
+
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
 
 // IsUUID reports whether t is uuid.UUID. That has only a text form, while other packages' UUIDs are stored as 16 bytes.
 func IsUUID(t reflect.Type) bool { return t.PkgPath() == "uuid" && t.Name() == "UUID" }
