@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -27,12 +28,11 @@ func readAll(
 func removeMembers(
 	ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], kind engine.Kind, members *operands,
 ) (int64, error) {
-	defer members.free()
-	if ok, err := members.ready(ctx); !ok {
-		return 0, err
-	}
-	n, err := command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.keyFor(members), Members: members.parts})
-	return n, h.checkPartialMiss(ctx, kind, members, len(members.parts)-int(n), err)
+	return withMembers(ctx, h, kind, removes, members, func(at *command.Target) (int64, int, error) {
+		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
+		removed, err := command.Value(ctx, at, def, h.key(), a)
+		return removed, len(members.parts) - int(removed), err
+	})
 }
 
 // popOne runs LPOP, RPOP or SPOP without a count.
@@ -88,14 +88,17 @@ func (s sampling) args(ctx context.Context, h *rawHandle, n int64) (a command.Sa
 
 // sources are the keys of a call that combines sets or sorted sets.
 type sources struct {
-	at     *command.Target // where the call runs
-	keys   []engine.Key
-	kind   engine.Kind
-	member memberType
+	at         *command.Target // where the call runs
+	keys       []engine.Key
+	kind       engine.Kind
+	member     reflect.Type
+	descriptor descriptor
 }
 
 // afterFirst returns the sources without the first key, which is a destination.
-func (s sources) afterFirst() sources { return sources{s.at, s.keys[1:], s.kind, s.member} }
+func (s sources) afterFirst() sources {
+	return sources{s.at, s.keys[1:], s.kind, s.member, s.descriptor}
+}
 
 // interCard runs SINTERCARD or ZINTERCARD.
 func interCard(ctx context.Context, def *command.Def[command.CardArgs, int64], limit int64, from sources) (int64, error) {

@@ -30,10 +30,6 @@ func mix[T comparable](t *testing.T, values ...T) *mixed[T] {
 		if i == 2 {
 			_, err := types.NewList[string](s, "list").PushBack(ctx, unreadable)
 			require.NoError(t, err)
-			_, err = types.NewSet[string](s, "set").Add(ctx, unreadable)
-			require.NoError(t, err)
-			_, err = types.NewZSet[string](s, "zset").Add(ctx, unreadable, 1.5)
-			require.NoError(t, err)
 			_, err = types.NewHash[string, string](s, "hash").Set(ctx, "?", unreadable)
 			require.NoError(t, err)
 		}
@@ -44,6 +40,14 @@ func mix[T comparable](t *testing.T, values ...T) *mixed[T] {
 		_, err = m.zset.Add(ctx, v, float64(i))
 		require.NoError(t, err)
 		_, err = m.hash.Set(ctx, string(rune('a'+i)), v)
+		require.NoError(t, err)
+	}
+
+	// An undecodable member would fail later additions, so it comes last.
+	if len(values) > 2 {
+		_, err := types.NewSet[string](s, "set").Add(ctx, unreadable)
+		require.NoError(t, err)
+		_, err = types.NewZSet[string](s, "zset").Add(ctx, unreadable, 1.5)
 		require.NoError(t, err)
 	}
 	return m

@@ -25,9 +25,11 @@ type batchDecoder struct {
 	err    *DecodeError // of the first, with the bytes of all; without its type if the format is plain
 }
 
-// begin prepares d for n values.
+// begin prepares d for n values. It discards those of an earlier run of the command.
 func (d *batchDecoder) begin(n int) {
 	d.n = n
+	d.gaps = nil
+	d.err = nil
 	if !d.codec.isPlain() {
 		d.copies = make([][]byte, n)
 	}

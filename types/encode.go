@@ -49,15 +49,16 @@ func (o *operands) free() {
 	operandsPool.put(o, cap(o.parts))
 }
 
-// freeSingle is like free for the operands of an operand, which have no parts.
+// freeSingle is like free for the operands of an operand, which have at most one part; see [operand.name].
 func (o *operands) freeSingle() {
+	o.parts = o.parts[:0]
 	o.reset()
 	operandsPool.small.Put(o)
 }
 
 func (o *operands) reset() {
 	o.buf = emptyForReuse(o.buf)
-	o.member = nil
+	o.member = memberType{}
 	o.elems.MustBeSampled = false
 	o.elems.IsChecked = false
 	o.err = nil
@@ -111,7 +112,7 @@ func addValue[T any](o *operands, c codec, v T) {
 		return
 	}
 	if c.isSampled() {
-		o.member = reflect.TypeFor[T]()
+		o.member.typ = reflect.TypeFor[T]()
 	}
 	o.addAppended(appendValue(c, o.buf, v))
 }
@@ -132,8 +133,8 @@ func encodeAll[T any](c codec, vs ...T) *operands {
 // encodeElements is like encodeAll for the elements of a list.
 func encodeElements[T any](c codec, vs ...T) *operands {
 	o := encodeAll(c, vs...)
-	if c.format() == marshal.Msgpack {
-		o.member = reflect.TypeFor[T]()
+	if !c.isPlain() {
+		o.member = c.elementType(reflect.TypeFor[T]())
 	}
 	return o
 }
@@ -180,7 +181,7 @@ func encode[T any](c codec, v T) operand {
 	}
 	o := newOperands()
 	if c.isSampled() {
-		o.member = reflect.TypeFor[T]()
+		o.member.typ = reflect.TypeFor[T]()
 	}
 	o.buf, o.err = appendValue(c, o.buf, v)
 	return operand{o.buf, o}
@@ -189,17 +190,36 @@ func encode[T any](c codec, v T) operand {
 // encodeElement is like encode for an element of a list.
 func encodeElement[T any](c codec, v T) operand {
 	o := encode(c, v)
-	if c.format() == marshal.Msgpack {
-		o.pooled.member = reflect.TypeFor[T]()
+	if !c.isPlain() {
+		o.pooled.member = c.elementType(reflect.TypeFor[T]())
 	}
 	return o
 }
 
-func (o operand) memberType() memberType {
-	if o.pooled == nil {
-		return nil
+// elementType returns the memberType of a list's elements, which have the type t.
+func (c codec) elementType(t reflect.Type) memberType {
+	switch c.format() {
+	case marshal.Msgpack:
+		return memberType{typ: t}
+	case marshal.Custom:
+		return textTypeOf(*c.custom)
 	}
-	return o.pooled.member
+	return memberType{}
+}
+
+// name returns the bytes that a command must use for a member: data, or the spelling that runMembers has chosen.
+func (o operand) name() []byte {
+	if o.pooled == nil || len(o.pooled.parts) == 0 {
+		return o.data
+	}
+	return o.pooled.parts[0]
+}
+
+// resetName discards the spelling that runMembers has chosen.
+func (o operand) resetName() {
+	if o.pooled != nil {
+		o.pooled.parts = o.pooled.parts[:0]
+	}
 }
 
 func (o operand) err() error {

@@ -29,8 +29,8 @@ type numberBuffer [len("-2.2250738585072014e-308")]byte
 func (d descriptor) hasFastBytes() bool { return d.isPlain() && d.format() != marshal.Time }
 
 // fastBytes returns the encoding of v, whose type d describes, without allocating. The result aliases a string or
-// byte slice, and is in number for a number or bool. ok is false for other formats, for a value that is too long, and
-// if h is in a transaction.
+// byte slice, and is in number for a number or bool. ok is false for other formats, for a value that is too long, for
+// a member that may have another spelling, and if h is in a transaction.
 func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b []byte, ok bool) {
 	if d == stringDescriptor {
 		return h.stringBytes(d, v)
@@ -43,8 +43,11 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 		b = *(*[]byte)(v.ptr)
 	case marshal.Int:
 		b = (*short.Decimal)(number[:]).Format(loadInt(d, v.ptr))
-	case marshal.Uint, marshal.Float, marshal.Bool:
+	case marshal.Uint, marshal.Bool:
 		b, _ = appendPlain(d, number[:0], v.ptr) // only a time can fail
+	case marshal.Float:
+		b, _ = appendPlain(d, number[:0], v.ptr)
+		return b, !d.isMember() || isOnlySpelling(b, d.width())
 	default:
 		return nil, false
 	}

@@ -81,6 +81,9 @@ func (d descriptor) isSampled() bool {
 	return d&(memberFlag|0xf) == memberFlag|descriptor(marshal.Msgpack)
 }
 
+// hasOneEncoding reports whether each member that can be decoded has the encoding of its value.
+func (d descriptor) hasOneEncoding() bool { return d.isPlain() && d.format() < marshal.Float }
+
 // mode returns the purpose of encoding a value that is not plain.
 func (d descriptor) mode() msgpack.Mode {
 	switch {

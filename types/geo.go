@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -71,23 +72,18 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Locati
 func geoadd(
 	ctx context.Context, h *rawHandle, when Condition, members []command.GeoMember, names *operands,
 ) (added, moved int64, err error) {
-	defer names.free()
 	for i := range members {
 		if !members[i].At.Valid() {
-			return 0, 0, store.ErrInvalidLocation
+			names.err = store.ErrInvalidLocation
 		}
 	}
-	if ok, err := names.ready(ctx); !ok {
-		return 0, 0, err
-	}
-	for i, name := range names.parts {
-		members[i].Member = name
-	}
-	a := command.GeoAddArgs{Key: h.keyFor(names), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
-	var r command.ZAddResult
-	err = h.addMembers(ctx, engine.ZSet, names, names.parts, 1, func() error {
-		r, err = command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)
-		return err
+	r, err := withMembers(ctx, h, engine.ZSet, adds, names, func(at *command.Target) (command.ZAddResult, int, error) {
+		for i, name := range names.parts {
+			members[i].Member = name
+		}
+		a := command.GeoAddArgs{Key: h.keyFor(names), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
+		r, err := command.Value(ctx, at, command.GeoAdd, h.key(), a)
+		return r, 0, err
 	})
 	return r.Added, r.Updated, err
 }
@@ -118,16 +114,13 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 	return geopos(ctx, &g.raw, encodeAll(lookupCodecOf[T](&g.raw), members...))
 }
 
-func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[Point], err error) {
-	defer members.free()
-	if ok, err := members.ready(ctx); !ok {
-		return nil, err
-	}
-	r, err := command.Value(ctx, h.tgt, command.GeoPos, h.key(), command.MembersArgs{Key: h.keyFor(members), Members: members.parts})
-	for _, p := range r {
-		list = append(list, Maybe[Point]{Point(p.At), p.OK})
-	}
-	return list, h.checkMiss(ctx, engine.ZSet, members, hasMissing(list), err)
+func geopos(ctx context.Context, h *rawHandle, members *operands) ([]Maybe[Point], error) {
+	return withMembers(ctx, h, engine.ZSet, reads, members, func(at *command.Target) ([]Maybe[Point], int, error) {
+		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
+		r, err := command.Value(ctx, at, command.GeoPos, h.key(), a)
+		list := convertAll(r, func(p command.MaybePoint) Maybe[Point] { return Maybe[Point]{Point(p.At), p.OK} })
+		return list, countIf(hasMissing(list)), err
+	})
 }
 
 // Hash returns the standard 11-character geohash of a member. ok is false if the member does not exist. O(1).
@@ -138,15 +131,12 @@ func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err e
 }
 
 func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, ok bool, err error) {
-	defer member.free()
-	if member.err != nil {
-		return "", false, member.err
-	}
-	r, err := command.Value(ctx, h.tgt, command.GeoHash, h.key(), command.MembersArgs{Key: h.keyFor(member), Members: member.parts})
-	if err != nil {
-		return "", false, err
-	}
-	return string(r[0]), r[0] != nil, h.checkMiss(ctx, engine.ZSet, member, r[0] == nil, nil)
+	hash, err = withMembers(ctx, h, engine.ZSet, reads, member, func(at *command.Target) (string, int, error) {
+		a := command.MembersArgs{Key: h.keyFor(member), Members: member.parts}
+		b, _, err := first(command.Value(ctx, at, command.GeoHash, h.key(), a))
+		return string(b), countIf(b == nil), err
+	})
+	return hash, hash != "", err
 }
 
 // Distance returns the distance between two members, in meters. ok is false if either does not exist. The earth is
@@ -158,11 +148,10 @@ func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, 
 }
 
 func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64, ok bool, err error) {
-	defer pair.free()
-	if pair.err != nil {
-		return 0, false, pair.err
-	}
-	a := command.GeoDistArgs{Key: h.keyFor(pair), A: pair.parts[0], B: pair.parts[1]}
-	r, err := command.Value(ctx, h.tgt, command.GeoDist, h.key(), a)
-	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, pair, !r.OK, err)
+	r, err := withMembers(ctx, h, engine.ZSet, reads, pair, func(at *command.Target) (reply.MaybeDouble, int, error) {
+		a := command.GeoDistArgs{Key: h.keyFor(pair), A: pair.parts[0], B: pair.parts[1]}
+		r, err := command.Value(ctx, at, command.GeoDist, h.key(), a)
+		return r, countIf(!r.OK), err
+	})
+	return r.F, r.OK, err
 }

@@ -134,20 +134,20 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 func geosearchFromMember(
 	ctx context.Context, h *rawHandle, member operand, in Area, take func(command.GeoResult) error,
 ) error {
-	defer member.free()
 	a, err := in.args(h.key())
 	if err != nil {
-		return err
-	}
-	if err := member.err(); err != nil {
+		member.free()
 		return err
 	}
 	a.FromMember = true
-	a.Member = member.data
-	err = command.Do(ctx, h.tgt, command.GeoSearch, h.key(), a, take)
-	if errors.Is(err, command.ErrNoMember) {
-		return h.checkMiss(ctx, engine.ZSet, member.pooled, true, nil)
-	}
+	_, err = withMember(ctx, h, engine.ZSet, reads, member, func(at *command.Target) (any, int, error) {
+		a.Member = member.name()
+		err := command.Do(ctx, at, command.GeoSearch, h.key(), a, take)
+		if errors.Is(err, command.ErrNoMember) {
+			return nil, 1, nil
+		}
+		return nil, 0, err
+	})
 	return err
 }
 

@@ -51,17 +51,12 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 	return hset(ctx, &h.raw, encodePairs(&h.raw, pairs...))
 }
 
-func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err error) {
-	defer pairs.free()
-	if ok, err := pairs.ready(ctx); !ok {
-		return 0, err
-	}
-	err = h.addMembers(ctx, engine.Hash, pairs, pairs.parts, 2, func() error {
+func hset(ctx context.Context, h *rawHandle, pairs *operands) (int64, error) {
+	return withMembers(ctx, h, engine.Hash, adds|inPairs, pairs, func(at *command.Target) (int64, int, error) {
 		a := command.HSetArgs{Key: h.keyFor(pairs), Pairs: pairs.parts}
-		added, err = command.Value(ctx, h.tgt, command.HSet, h.key(), a)
-		return err
+		added, err := command.Value(ctx, at, command.HSet, h.key(), a)
+		return added, 0, err
 	})
-	return added, err
 }
 
 // SetIfAbsent sets a field only if it does not exist, and reports whether it did so. O(1).
@@ -71,17 +66,12 @@ func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool
 	return hsetnx(ctx, &h.raw, encodePairs(&h.raw, Pair[F, V]{field, v}))
 }
 
-func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (written bool, err error) {
-	defer pair.free()
-	if ok, err := pair.ready(ctx); !ok {
-		return false, err
-	}
-	a := command.FieldValueArgs{Key: h.keyFor(pair), Field: pair.parts[0], Value: pair.parts[1]}
-	err = h.addMembers(ctx, engine.Hash, pair, pair.parts, 2, func() error {
-		written, err = command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
-		return err
+func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (bool, error) {
+	return withMembers(ctx, h, engine.Hash, adds|inPairs, pair, func(at *command.Target) (bool, int, error) {
+		a := command.FieldValueArgs{Key: h.keyFor(pair), Field: pair.parts[0], Value: pair.parts[1]}
+		written, err := command.Value(ctx, at, command.HSetNX, h.key(), a)
+		return written, 0, err
 	})
-	return written, err
 }
 
 // HSetOptions configure Hash.SetWith. The zero value gives the behavior of SetMany.
@@ -99,20 +89,15 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 	return hsetex(ctx, &h.raw, o, encodePairs(&h.raw, pairs...))
 }
 
-func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (written bool, err error) {
-	defer pairs.free()
-	if ok, err := pairs.ready(ctx); !ok {
-		return false, err
-	}
-	if o.If > IfPresent {
-		return false, errUndefined("Condition")
-	}
-	a := command.HSetExArgs{Key: h.keyFor(pairs), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
-	err = h.addMembers(ctx, engine.Hash, pairs, pairs.parts, 2, func() error {
-		written, err = command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
-		return err
+func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (bool, error) {
+	return withMembers(ctx, h, engine.Hash, adds|inPairs, pairs, func(at *command.Target) (bool, int, error) {
+		if o.If > IfPresent {
+			return false, 0, errUndefined("Condition")
+		}
+		a := command.HSetExArgs{Key: h.keyFor(pairs), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
+		written, err := command.Value(ctx, at, command.HSetEx, h.key(), a)
+		return written, 0, err
 	})
-	return written, err
 }
 
 // Remove removes fields and returns the number that existed. O(n).
@@ -127,11 +112,10 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 	return hdel(ctx, &h.raw, encodeAll(lookupCodecOf[F](&h.raw), fields...))
 }
 
-func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, err error) {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return 0, err
-	}
-	removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
-	return removed, h.checkPartialMiss(ctx, engine.Hash, fields, len(fields.parts)-int(removed), err)
+func hdel(ctx context.Context, h *rawHandle, fields *operands) (int64, error) {
+	return withMembers(ctx, h, engine.Hash, removes, fields, func(at *command.Target) (int64, int, error) {
+		a := command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+		removed, err := command.Value(ctx, at, command.HDel, h.key(), a)
+		return removed, len(fields.parts) - int(removed), err
+	})
 }

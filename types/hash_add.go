@@ -33,24 +33,19 @@ func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err e
 	return hincrby(ctx, &h.raw, encode(codecOf[F](&h.raw), field), n, within)
 }
 
-func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within command.IntRange) (sum int64, err error) {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return 0, err
-	}
-	a := command.HIncrByArgs{Key: h.keyFor(field.pooled), Field: field.data, By: n, Within: within}
-	if h.tgt.Remote != nil && h.tgt.Tx != nil && within.IsLimited() {
-		// The transaction queues the plain command, and runs again if the field changes before the commit.
-		if err := checkSum(ctx, h.tgt, a); err != nil {
-			return 0, err
+func hincrby(ctx context.Context, h *rawHandle, field operand, n int64, within command.IntRange) (int64, error) {
+	return withMember(ctx, h, engine.Hash, adds, field, func(at *command.Target) (int64, int, error) {
+		a := command.HIncrByArgs{Key: h.keyFor(field.pooled), Field: field.name(), By: n, Within: within}
+		if at.Remote != nil && at.Tx != nil && within.IsLimited() {
+			// The transaction queues the plain command, and runs again if the field changes before the commit.
+			if err := checkSum(ctx, at, a); err != nil {
+				return 0, 0, err
+			}
+			a.Within = command.AnyInt
 		}
-		a.Within = command.AnyInt
-	}
-	err = h.addMembers(ctx, engine.Hash, field.pooled, [][]byte{field.data}, 1, func() error {
-		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), a)
-		return err
+		sum, err := command.Value(ctx, at, command.HIncrBy, h.key(), a)
+		return sum, 0, err
 	})
-	return sum, err
 }
 
 // checkSum returns ErrOverflow if the result of HINCRBY would be out of range.
@@ -81,21 +76,16 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 	return hincrbyfloat(ctx, &h.raw, encode(codecOf[F](&h.raw), field), x)
 }
 
-func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return 0, err
-	}
+func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (float64, error) {
 	floats := codec{descriptor: describe[float64](), key: h.name()}
 	by := encode(floats, x)
 	defer by.free()
-	d := decoder{codec: floats}
-	a := command.FieldValueArgs{Key: h.keyFor(field.pooled), Field: field.data, Value: by.data}
-	err = h.addMembers(ctx, engine.Hash, field.pooled, [][]byte{field.data}, 1, func() error {
-		return command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take)
+	return withMember(ctx, h, engine.Hash, adds, field, func(at *command.Target) (float64, int, error) {
+		d := decoder{codec: floats}
+		a := command.FieldValueArgs{Key: h.keyFor(field.pooled), Field: field.name(), Value: by.data}
+		sum, _, err := decode[float64](&d, command.Do(ctx, at, command.HIncrByFloat, h.key(), a, d.take))
+		return sum, 0, err
 	})
-	sum, _, err = decode[float64](&d, err)
-	return sum, err
 }
 
 // integersOf returns the range of the integers that the values of the hash can be.

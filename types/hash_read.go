@@ -35,19 +35,17 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 }
 
 func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return err
-	}
-	if h.tgt.Tx == nil && !h.descriptor().hasFastBytes() { // otherwise Get has tried the fast path
-		key := h.keyAt(new(engine.Key))
-		key.Elems = h.elemsOf(field.pooled)
-		if handled, err := hgetFast(ctx, h, key, field.data, d); handled {
-			return h.checkMiss(ctx, engine.Hash, field.pooled, !d.found, err)
+	_, err := withMember(ctx, h, engine.Hash, reads, field, func(at *command.Target) (any, int, error) {
+		key := h.keyFor(field.pooled)
+		if at.Tx == nil && !h.descriptor().hasFastBytes() { // otherwise Get has tried the fast path
+			if handled, err := hgetFast(ctx, h, &key, field.name(), d); handled {
+				return nil, countIf(!d.found), err
+			}
 		}
-	}
-	err := command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data}, d.take)
-	return h.checkMiss(ctx, engine.Hash, field.pooled, !d.found, err)
+		err := command.Do(ctx, at, command.HGet, h.key(), command.FieldArgs{Key: key, Field: field.name()}, d.take)
+		return nil, countIf(!d.found), err
+	})
+	return err
 }
 
 // GetMany atomically returns the values of the fields, in argument order. O(n).
@@ -59,17 +57,16 @@ func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error
 }
 
 func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return err
-	}
-	missed := false
-	a := command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
-	err := command.Do(ctx, h.tgt, command.HMGet, h.key(), a, func(values [][]byte) error {
-		missed = fields.member != nil && slices.ContainsFunc(values, func(b []byte) bool { return b == nil })
-		return take(values)
+	_, err := withMembers(ctx, h, engine.Hash, reads, fields, func(at *command.Target) (any, int, error) {
+		missed := false
+		a := command.FieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+		err := command.Do(ctx, at, command.HMGet, h.key(), a, func(values [][]byte) error {
+			missed = !h.descriptor().hasOneEncoding() && slices.ContainsFunc(values, func(b []byte) bool { return b == nil })
+			return take(values)
+		})
+		return nil, countIf(missed), err
 	})
-	return h.checkMiss(ctx, engine.Hash, fields, missed, err)
+	return err
 }
 
 // GetRemove is like GetMany, but also removes the fields. O(n).
@@ -81,16 +78,11 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 }
 
 func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return err
-	}
-	a := command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
-
-	// An error after the command would lose the values, so the fields are checked as if they were added.
-	return h.addMembers(ctx, engine.Hash, fields, fields.parts, 1, func() error {
-		return command.Do(ctx, h.tgt, command.HGetDel, h.key(), a, take)
+	_, err := withMembers(ctx, h, engine.Hash, takes|removes, fields, func(at *command.Target) (any, int, error) {
+		a := command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+		return nil, 0, command.Do(ctx, at, command.HGetDel, h.key(), a, take)
 	})
+	return err
 }
 
 // GetExpire is like GetMany, but also sets the expiration of the fields. The zero Expiry removes their TTLs, and a
@@ -103,14 +95,11 @@ func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]May
 }
 
 func hgetex(ctx context.Context, h *rawHandle, e Expiry, fields *operands, take func([][]byte) error) error {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return err
-	}
-	a := command.HGetExArgs{Key: h.keyFor(fields), TTL: e.forGetEx(), Fields: fields.parts}
-	return h.addMembers(ctx, engine.Hash, fields, fields.parts, 1, func() error { // as in hgetdel
-		return command.Do(ctx, h.tgt, command.HGetEx, h.key(), a, take)
+	_, err := withMembers(ctx, h, engine.Hash, takes, fields, func(at *command.Target) (any, int, error) {
+		a := command.HGetExArgs{Key: h.keyFor(fields), TTL: e.forGetEx(), Fields: fields.parts}
+		return nil, 0, command.Do(ctx, at, command.HGetEx, h.key(), a, take)
 	})
+	return err
 }
 
 // Entries returns all fields and their values, in unspecified order. Unlike All, it locks the hash while it copies
@@ -153,12 +142,11 @@ func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 }
 
 func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return 0, err
-	}
-	n, err := command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data})
-	return n, h.checkMiss(ctx, engine.Hash, field.pooled, n == 0, err)
+	return withMember(ctx, h, engine.Hash, reads, field, func(at *command.Target) (int64, int, error) {
+		a := command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.name()}
+		n, err := command.Value(ctx, at, command.HStrLen, h.key(), a)
+		return n, countIf(n == 0), err
+	})
 }
 
 // Has reports whether a field exists. O(1).
@@ -169,10 +157,9 @@ func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {
 }
 
 func hexists(ctx context.Context, h *rawHandle, field operand) (bool, error) {
-	defer field.free()
-	if err := field.err(); err != nil {
-		return false, err
-	}
-	found, err := command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.data})
-	return found, h.checkMiss(ctx, engine.Hash, field.pooled, !found, err)
+	return withMember(ctx, h, engine.Hash, reads, field, func(at *command.Target) (bool, int, error) {
+		a := command.FieldArgs{Key: h.keyFor(field.pooled), Field: field.name()}
+		found, err := command.Value(ctx, at, command.HExists, h.key(), a)
+		return found, countIf(!found), err
+	})
 }

@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -55,17 +54,14 @@ func hexpire(
 	ctx context.Context, h *rawHandle, def *command.Def[command.HExpireArgs, []int64],
 	ms int64, when store.When, fields *operands,
 ) ([]FieldResult, error) {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return nil, err
-	}
-	if when > store.IfSooner {
-		return nil, errUndefined("When")
-	}
-	a := command.HExpireArgs{Key: h.keyFor(fields), Time: ms, When: command.When(when), Fields: fields.parts}
-	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
-	err = h.checkPartialMiss(ctx, engine.Hash, fields, countMissing(codes), err)
-	return convertAll(codes, fieldResult), err
+	return withMembers(ctx, h, engine.Hash, writes, fields, func(at *command.Target) ([]FieldResult, int, error) {
+		if when > store.IfSooner {
+			return nil, 0, errUndefined("When")
+		}
+		a := command.HExpireArgs{Key: h.keyFor(fields), Time: ms, When: command.When(when), Fields: fields.parts}
+		codes, err := command.Value(ctx, at, def, h.key(), a)
+		return convertAll(codes, fieldResult), countMissing(codes), err
+	})
 }
 
 // PersistFields removes the TTLs of the fields and returns the outcome for each. O(n).
@@ -76,7 +72,7 @@ func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResu
 }
 
 func hpersist(ctx context.Context, h *rawHandle, fields *operands) ([]FieldResult, error) {
-	codes, err := queryFields(ctx, h, command.HPersist, fields)
+	codes, err := queryFields(ctx, h, command.HPersist, writes, fields)
 	return convertAll(codes, fieldResult), err
 }
 
@@ -98,7 +94,7 @@ func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Du
 }
 
 func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Duration], error) {
-	codes, err := queryFields(ctx, h, command.HPTTL, fields)
+	codes, err := queryFields(ctx, h, command.HPTTL, reads, fields)
 	ttls := convertAll(codes, func(code int64) Maybe[time.Duration] {
 		if code < 0 {
 			return Maybe[time.Duration]{}
@@ -117,7 +113,7 @@ func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[
 }
 
 func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Time], error) {
-	codes, err := queryFields(ctx, h, command.HPExpireTime, fields)
+	codes, err := queryFields(ctx, h, command.HPExpireTime, reads, fields)
 	times := convertAll(codes, func(code int64) Maybe[time.Time] {
 		if code < 0 {
 			return Maybe[time.Time]{}
@@ -129,17 +125,13 @@ func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[
 
 // queryFields runs a hash command that replies with one integer per field.
 func queryFields(
-	ctx context.Context, h *rawHandle, def *command.Def[command.HFieldsArgs, []int64], fields *operands,
+	ctx context.Context, h *rawHandle, def *command.Def[command.HFieldsArgs, []int64], use memberUse, fields *operands,
 ) ([]int64, error) {
-	defer fields.free()
-	if ok, err := fields.ready(ctx); !ok {
-		return nil, err
-	}
-	codes, err := command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts})
-	if def == command.HPersist {
-		return codes, h.checkPartialMiss(ctx, engine.Hash, fields, countMissing(codes), err)
-	}
-	return codes, h.checkMiss(ctx, engine.Hash, fields, slices.Contains(codes, command.FieldMissing), err)
+	return withMembers(ctx, h, engine.Hash, use, fields, func(at *command.Target) ([]int64, int, error) {
+		a := command.HFieldsArgs{Key: h.keyFor(fields), Fields: fields.parts}
+		codes, err := command.Value(ctx, at, def, h.key(), a)
+		return codes, countMissing(codes), err
+	})
 }
 
 // countMissing returns the number of missing fields in a reply that has one integer per field.

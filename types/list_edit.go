@@ -1,7 +1,6 @@
 package types
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/residedb/reside/internal/command"
@@ -59,20 +58,29 @@ const (
 	afterPivot  = 2
 )
 
-func linsert(ctx context.Context, h *rawHandle, where uint8, pivot search, element operand) (int64, bool, error) {
-	defer pivot.element.free()
+func linsert(ctx context.Context, h *rawHandle, where uint8, target, element operand) (int64, bool, error) {
+	pivot := search{element: target}
 	defer element.free()
-	if err := cmp.Or(pivot.element.err(), element.err()); err != nil {
+	length := int64(0)
+	err := pivot.run(ctx, h, writes, false, func(at *command.Target, others [][]byte) (found bool, err error) {
+		if err := element.err(); err != nil {
+			return false, err
+		}
+		a := command.LInsertArgs{Key: pivot.key(h), Where: where, Pivot: pivot.element.data, Element: element.data}
+		if len(others) > 0 {
+			matches, err := pivot.matches(ctx, h, at, pivot.encodings(others), FindOptions{Count: 1})
+			if len(matches) == 0 {
+				return false, err
+			}
+			a.Pivot = pivot.encodings(others)[matches[0].encoding]
+		}
+		length, err = command.Value(ctx, at, command.LInsert, h.key(), a)
+		return length >= 0 && err == nil, err
+	})
+	if failed(err) {
 		return 0, false, err
 	}
-	if pivot.begin(h) {
-		a := command.LInsertArgs{Key: pivot.key(h), Where: where, Pivot: pivot.element.data, Element: element.data}
-		length, err := command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
-		if pivot.isFinal(h, length >= 0, err) {
-			return max(length, 0), length > 0, err
-		}
-	}
-	return pivot.insert(ctx, h, where, element.data)
+	return max(length, 0), length > 0, err
 }
 
 // Remove removes elements equal to v and returns the number removed. It removes the first count matches if count is
@@ -83,19 +91,21 @@ func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, e
 	return lrem(ctx, &l.raw, count, searchFor(codecOf[T](&l.raw), v))
 }
 
-func lrem(ctx context.Context, h *rawHandle, count int64, s search) (removed int64, err error) {
-	defer s.element.free()
-	if err := s.element.err(); err != nil {
+func lrem(ctx context.Context, h *rawHandle, count int64, element operand) (removed int64, err error) {
+	s := search{element: element}
+	err = s.run(ctx, h, writes, count == 0, func(at *command.Target, others [][]byte) (found bool, err error) {
+		if len(others) == 0 {
+			a := command.LRemArgs{Key: h.keyFor(element.pooled), Count: count, Element: element.data}
+			removed, err = command.Value(ctx, at, command.LRem, h.key(), a)
+		} else {
+			removed, err = s.removeEach(ctx, h, at, s.encodings(others), count)
+		}
+		return removed > 0, err
+	})
+	if failed(err) && h.tgt.Remote == nil && h.tgt.Tx == nil { // the removals were rolled back
 		return 0, err
 	}
-	if s.begin(h) {
-		a := command.LRemArgs{Key: s.key(h), Count: count, Element: s.element.data}
-		removed, err = command.Value(ctx, h.tgt, command.LRem, h.key(), a)
-		if s.isFinal(h, removed > 0, err) {
-			return removed, err
-		}
-	}
-	return s.remove(ctx, h, count)
+	return removed, err
 }
 
 // IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
@@ -123,19 +133,20 @@ func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []i
 	return lpos(ctx, &l.raw, searchFor(codecOf[T](&l.raw), v), o)
 }
 
-func lpos(ctx context.Context, h *rawHandle, s search, o FindOptions) ([]int64, error) {
-	defer s.element.free()
+func lpos(ctx context.Context, h *rawHandle, element operand, o FindOptions) (indexes []int64, err error) {
+	s := search{element: element}
 	if o.Count < 0 || o.MaxLen < 0 {
+		s.element.free()
 		return nil, store.ErrCount
 	}
-	if err := s.element.err(); err != nil {
-		return nil, err
-	}
-	if s.begin(h) {
-		indexes, err := s.positionsOf(ctx, h, s.element.data, o)
-		if s.isFinal(h, len(indexes) > 0, err) {
-			return indexes, err
+	err = s.run(ctx, h, reads, o.Count == 0, func(at *command.Target, others [][]byte) (found bool, err error) {
+		if len(others) == 0 {
+			indexes, err = s.positionsOf(ctx, h, at, s.element.data, o)
+			return len(indexes) > 0, err
 		}
-	}
-	return s.positions(ctx, h, o)
+		matches, err := s.matches(ctx, h, at, s.encodings(others), o)
+		indexes = convertAll(matches, func(m match) int64 { return m.index })
+		return len(indexes) > 0, err
+	})
+	return indexes, err
 }

@@ -3,6 +3,8 @@ package types
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -21,10 +23,13 @@ import (
 // that they can be found after T has changed. It keeps scores, values and TTLs. It returns the number of members that
 // it has converted, also with an error. That is 0 if the key does not exist. O(n).
 //
+// Members that are equal values become one. A time in the local zone is merged into the same instant in UTC, if that is
+// also a member, and otherwise keeps its offset.
+//
 // It first checks all members. It changes nothing and returns a [DecodeError] with the member if that cannot be decoded,
 // has a field that T does not name, would be rounded, or would equal another that has a different score or value. To
-// discard a struct's field, name it with a tag such as msgpack:"-,alias:Fax". Members that differed only in that field
-// become one, with the longer TTL. For a sorted set or a hash, the check needs about 40 bytes of memory per member.
+// discard a struct's field, name it with a tag such as msgpack:"-,alias:Fax". Merged members keep the longer TTL.
+// For a sorted set or a hash, the check needs about 40 bytes of memory per member.
 //
 // It then converts a few hundred members per transaction, so it cannot be called in one. After an error, each member
 // has either its old or its new encoding, and another call converts the rest. Until a call has succeeded, a handle can
@@ -33,14 +38,17 @@ import (
 // No concurrent write is lost, but stop the key's other writers first. A member that they add may not be converted, or
 // may fail the call after it has converted others. On a server, each of their writes restarts a transaction.
 func ConvertMembers[T any](ctx context.Context, s *store.Store, key string) (converted int64, err error) {
-	c := conversion{codec: codec{descriptor: describe[T]().asElement(), key: key}, typ: reflect.TypeFor[T]()}
-	c.reencode = func(b []byte) ([]byte, error) {
-		v, err := decodeValue[T](c.codec, bytes.Clone(b))
-		if err != nil {
-			return nil, err
-		}
-		return appendValue(c.codec, nil, v)
-	}
+	return ConvertMembersCodec[T](ctx, s, key, nil)
+}
+
+// ConvertMembersCodec is like [ConvertMembers], but uses a custom codec. With [JSON] or [Text], it converts the members
+// that another program has written differently, such as with spaces. Unknown fields and rounded numbers are detected
+// only with the built-in codecs, so struct{ types.JSON[T] }{} discards such fields.
+func ConvertMembersCodec[T any](ctx context.Context, s *store.Store, key string, custom Codec[T]) (converted int64, err error) {
+	c := conversion{codec: codecFor(custom), typ: reflect.TypeFor[T](), reencode: recode[T]}
+	c.codec.descriptor = c.codec.asElement()
+	c.codec.key = key
+	c.notation = textTypeOf(custom).notation(c.codec.descriptor)
 	return c.run(ctx, s)
 }
 
@@ -48,7 +56,8 @@ func ConvertMembers[T any](ctx context.Context, s *store.Store, key string) (con
 type conversion struct {
 	codec    codec
 	typ      reflect.Type
-	reencode func([]byte) ([]byte, error) // for formats other than MessagePack
+	reencode func(codec, []byte) ([]byte, error) // for formats other than MessagePack
+	notation notation
 	kind     store.Type
 
 	// All batches reuse this memory.
@@ -120,7 +129,9 @@ var (
 	errMembersDiffer = msgpack.Explain("it would become equal to another member that has a different score or value; "+
 		"remove one of them with a handle for []byte", nil)
 	errMemberRounded = msgpack.Explain("the number would be rounded; use a type that has enough digits", nil)
-	errMemberDigit   = msgpack.Explain("it is a digit in text, but another number in MessagePack; "+
+	errMemberField   = msgpack.Explain("it has a field that the type lacks; add the field, or discard it by passing "+
+		"a codec of your own, such as struct{ types.JSON[T] }{}", nil)
+	errMemberDigit = msgpack.Explain("it is a digit in text, but another number in MessagePack; "+
 		"read it with the type that has stored it", nil)
 )
 
@@ -192,11 +203,8 @@ func (c *conversion) scan(ctx context.Context, s *store.Store, visit func(m stor
 }
 
 func (c *conversion) convert(name []byte) ([]byte, error) {
-	if c.codec.format() == marshal.Float && wouldRound(string(name), c.codec.width()) {
-		return nil, c.codec.decodeError(c.typ, errMemberRounded, name)
-	}
 	if c.codec.format() != marshal.Msgpack {
-		return c.reencode(name)
+		return c.convertOther(name)
 	}
 	current, err := msgpack.ConvertMember(bytes.Clone(name), c.typ) // an unmarshal method may change its input
 	if err != nil {
@@ -207,6 +215,51 @@ func (c *conversion) convert(name []byte) ([]byte, error) {
 		return nil, c.codec.decodeError(c.typ, errMemberDigit, name)
 	}
 	return current, nil
+}
+
+// convertOther is convert for the formats other than MessagePack.
+func (c *conversion) convertOther(name []byte) ([]byte, error) {
+	current, err := c.reencode(c.codec, bytes.Clone(name))
+	if err != nil {
+		return nil, err
+	}
+	if c.notation.isTime() {
+		if utc, ok, _ := first(c.notation.timeSpellings(current), nil); ok && containsBytes(c.notation.others(utc), name) {
+			return utc, nil
+		}
+	}
+	if bytes.Equal(current, name) || containsBytes(c.notation.others(current), name) {
+		return current, nil
+	}
+	if err := c.lossOf(name, current); err != nil {
+		return nil, c.codec.decodeError(c.typ, err, name)
+	}
+	return current, nil
+}
+
+// lossOf returns an error if current, the converted encoding of name, lacks some of its data.
+func (c *conversion) lossOf(name, current []byte) error {
+	switch {
+	case c.notation == float32Notation && wouldRound(string(name), 32),
+		c.notation == float64Notation && wouldRound(string(name), 64):
+		return errMemberRounded
+	case c.notation != jsonNotation || !bytes.ContainsAny(name, "{["):
+		return nil
+	}
+
+	// A number in an interface is decoded as a float64.
+	tokens := jsontext.NewDecoder(bytes.NewReader(name), jsontext.AllowInvalidUTF8(true))
+	for token, err := tokens.ReadToken(); err == nil; token, err = tokens.ReadToken() {
+		if token.Kind() == '0' && wouldRound(token.String(), 64) && !bytes.Contains(current, []byte(token.String())) {
+			return errMemberRounded
+		}
+	}
+	strict := json.NewDecoder(bytes.NewReader(name))
+	strict.DisallowUnknownFields()
+	if strict.Decode(reflect.New(c.typ).Interface()) != nil {
+		return errMemberField
+	}
+	return nil
 }
 
 // wouldRound reports whether text is a number that a float with the given number of bits cannot hold. Of the types that
@@ -237,10 +290,12 @@ func (c *conversion) rename(ctx context.Context, tx *store.Tx, batch []renaming)
 
 	for _, r := range batch {
 		m, exists := c.members[string(r.from)]
-		if !exists {
+		other, isTaken := c.members[string(r.to)]
+		keepsOffset := !isTaken && c.notation.isTime() && containsBytes(c.notation.others(r.to), r.from)
+		if !exists || keepsOffset {
 			continue
 		}
-		if other, isTaken := c.members[string(r.to)]; isTaken {
+		if isTaken {
 			if other.score != m.score || !bytes.Equal(other.value, m.value) {
 				return 0, c.codec.decodeError(c.typ, errMembersDiffer, r.from)
 			}

@@ -50,8 +50,8 @@ func verbatim(d descriptor, p unsafe.Pointer) []byte {
 }
 
 // decodePlain decodes b into *ptr and does not retain b. If b is invalid, it leaves *ptr unchanged and returns false.
-// It gives no cause, because that would reveal the stored bytes. A member is invalid unless it has its usual text,
-// because "007" could not be found as 7.
+// It gives no cause, because that would reveal the stored bytes. A member is invalid unless it is a spelling of its
+// value, because "007" could not be found as 7.
 func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	switch desc.format() {
 	case marshal.String:
@@ -88,16 +88,15 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 		}
 		storeInt(desc, int64(n), ptr)
 	case marshal.Float:
-		// Formatting is slow, so a member is checked only for the usual differences: a trailing zero, or a large number
-		// without an exponent.
-		if desc.isMember() && len(b) > 0 && (b[len(b)-1] == '0' || mayBeLarge(b)) {
-			return decodeFloatMember(desc, b, ptr)
-		}
 		x, err := strconv.ParseFloat(unsafeString(b), desc.width())
-		if err != nil {
+		if err != nil || (desc.isMember() && !isSpellingOf(desc, x, b)) {
 			return false
 		}
-		storeFloat(desc, x, ptr)
+		if desc.width() == 32 {
+			*(*float32)(ptr) = float32(x)
+		} else {
+			*(*float64)(ptr) = x
+		}
 	case marshal.Time:
 		var t time.Time
 		if t.UnmarshalBinary(b) != nil {
@@ -115,35 +114,10 @@ func decodePlain(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
 	return true
 }
 
-// mayBeLarge reports whether the number b may have more than six digits before its point.
-func mayBeLarge(b []byte) bool {
-	return len(b) > 6 && b[1] != '.' && b[2] != '.' && b[3] != '.' && b[4] != '.' && b[5] != '.' && b[6] != '.'
-}
-
-// decodeFloatMember is decodePlain for a float that must have its usual text.
-func decodeFloatMember(desc descriptor, b []byte, ptr unsafe.Pointer) bool {
-	if n, ok := engine.ParseShortInt(b); ok && -1e6 < n && n < 1e6 { // a larger float has an exponent
-		storeFloat(desc, float64(n), ptr)
-		return true
-	}
-	x, err := strconv.ParseFloat(unsafeString(b), desc.width())
-	if err != nil {
-		return false
-	}
-	hasExponent := len(b) > 4 && b[len(b)-4] == 'e'
-	if !hasExponent && string(strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, desc.width())) != string(b) {
-		return false
-	}
-	storeFloat(desc, x, ptr)
-	return true
-}
-
-func storeFloat(desc descriptor, x float64, ptr unsafe.Pointer) {
-	if desc.width() == 32 {
-		*(*float32)(ptr) = float32(x)
-	} else {
-		*(*float64)(ptr) = x
-	}
+// isSpellingOf reports whether a look-up of the float x finds the member b.
+func isSpellingOf(desc descriptor, x float64, b []byte) bool {
+	own := strconv.AppendFloat(make([]byte, 0, maxScalarSize), x, 'g', -1, desc.width())
+	return string(own) == string(b) || containsBytes(floatSpellings(own, desc.width()), b)
 }
 
 // hasNeedlessPrefix reports whether the valid integer b begins with a plus sign or a leading zero, or is "-0".

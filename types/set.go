@@ -10,7 +10,8 @@ import (
 )
 
 // A Set is a handle for a key that holds an unordered set of members of type T. Members are compared by their
-// encodings. The key is deleted when its last member is removed.
+// encodings; the package comment lists the values that have several. The key is deleted when its last member is
+// removed.
 type Set[T any] struct{ handle }
 
 // NewSet returns a handle for the given key in db, which is a store or a transaction.
@@ -39,17 +40,12 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	return sadd(ctx, &s.raw, encodeAll(codecOf[T](&s.raw), vs...))
 }
 
-func sadd(ctx context.Context, h *rawHandle, members *operands) (added int64, err error) {
-	defer members.free()
-	if ok, err := members.ready(ctx); !ok {
-		return 0, err
-	}
-	err = h.addMembers(ctx, engine.Set, members, members.parts, 1, func() error {
+func sadd(ctx context.Context, h *rawHandle, members *operands) (int64, error) {
+	return withMembers(ctx, h, engine.Set, adds, members, func(at *command.Target) (int64, int, error) {
 		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
-		added, err = command.Value(ctx, h.tgt, command.SAdd, h.key(), a)
-		return err
+		added, err := command.Value(ctx, at, command.SAdd, h.key(), a)
+		return added, 0, err
 	})
-	return added, err
 }
 
 // Remove removes members and returns the number that existed. O(1) per member.
@@ -75,12 +71,11 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 }
 
 func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) {
-	defer member.free()
-	if err := member.err(); err != nil {
-		return false, err
-	}
-	found, err := command.Value(ctx, h.tgt, command.SIsMember, h.key(), command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.data})
-	return found, h.checkMiss(ctx, engine.Set, member.pooled, !found, err)
+	return withMember(ctx, h, engine.Set, reads, member, func(at *command.Target) (bool, int, error) {
+		a := command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.name()}
+		found, err := command.Value(ctx, at, command.SIsMember, h.key(), a)
+		return found, countIf(!found), err
+	})
 }
 
 // ContainsEach reports for each value whether it is a member of the set. O(1) per value.
@@ -91,14 +86,11 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 }
 
 func smismember(ctx context.Context, h *rawHandle, members *operands) ([]bool, error) {
-	defer members.free()
-	if ok, err := members.ready(ctx); !ok {
-		return nil, err
-	}
-	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
-	replies, err := command.Value(ctx, h.tgt, command.SMIsMember, h.key(), a)
-	err = h.checkMiss(ctx, engine.Set, members, slices.Contains(replies, 0), err)
-	return convertAll(replies, func(n int64) bool { return n == 1 }), err
+	return withMembers(ctx, h, engine.Set, reads, members, func(at *command.Target) ([]bool, int, error) {
+		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
+		replies, err := command.Value(ctx, at, command.SMIsMember, h.key(), a)
+		return convertAll(replies, func(n int64) bool { return n == 1 }), countIf(slices.Contains(replies, 0)), err
+	})
 }
 
 // Len returns the number of members, or 0 if the key does not exist. O(1).
@@ -124,19 +116,36 @@ func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err erro
 	return smove(ctx, &s.raw, &dst.raw, encode(lookupCodecOf[T](&s.raw), v))
 }
 
-func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool, err error) {
-	defer member.free()
-	if err := member.err(); err != nil {
-		return false, err
-	}
-	at := src.tgt.With(dst.tgt)
-	a := command.SMoveArgs{Src: src.key(), Dst: dst.key(), Member: member.data}
-	t := member.memberType()
-	if t != nil {
-		if err := checkAdd(ctx, at, &a.Dst, engine.Set, t, [][]byte{a.Member}, 1); err != nil {
-			return false, err
+func smove(ctx context.Context, src, dst *rawHandle, member operand) (bool, error) {
+	both := src.tgt.With(dst.tgt)
+	return withMember(ctx, src, engine.Set, removes, member, func(at *command.Target) (bool, int, error) {
+		if both != src.tgt { // the call fails there
+			at = both
 		}
+		a := command.SMoveArgs{Src: src.key(), Dst: dst.key(), Member: member.name()}
+		if src.descriptor().isSampled() {
+			if err := checkAdd(ctx, at, &a.Dst, engine.Set, member.pooled, adds); err != nil {
+				return false, 0, err
+			}
+		}
+		moved, err := command.ValueKeys(ctx, at, command.SMove, []engine.Key{a.Src, a.Dst}, a)
+		isSameKey := src.name() == dst.name() && a.Src.DB == a.Dst.DB
+		if moved && err == nil && member.pooled != nil && !isSameKey {
+			err = removeIfTwin(ctx, at, a.Dst, member, member.pooled.member.notation(src.descriptor()))
+		}
+		return moved, countIf(!moved), err
+	})
+}
+
+// removeIfTwin removes a member that has just been moved to the set at key, if the set has another spelling of it.
+func removeIfTwin(ctx context.Context, at *command.Target, key engine.Key, member operand, n notation) error {
+	others := n.others(member.data)
+	if others == nil {
+		return nil
 	}
-	moved, err = command.ValueKeys(ctx, at, command.SMove, []engine.Key{a.Src, a.Dst}, a)
-	return moved, src.checkMiss(ctx, engine.Set, member.pooled, !moved, err)
+	stored, err := command.Stored(ctx, at, key, engine.Set, append(others, member.data))
+	if err != nil || len(stored) < 2 {
+		return err
+	}
+	return command.RemoveMembers(ctx, at, key, engine.Set, [][]byte{member.name()})
 }

@@ -14,24 +14,12 @@ import (
 // source implements Source, so that a Set can be combined with sorted sets.
 func (s Set[T]) source(T) rawHandle { return s.raw }
 
-// setKeys returns the key of first, followed by the keys of others.
-func setKeys[T any](first *rawHandle, others []Set[T]) sources {
-	keys := make([]engine.Key, 1+len(others))
-	keys[0] = first.key()
-	at := first.tgt
-	for i := range others {
-		keys[1+i] = others[i].raw.key()
-		at = at.With(others[i].raw.tgt)
-	}
-	return sources{at, keys, engine.Set, memberTypeOf[T](first)}
-}
-
 // Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, command.SInter, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SInter, sourceKeys[T](&s.raw, engine.Set, others), d.take))
 }
 
 // Union returns the union of the set and others. O(n) in the total number of members.
@@ -39,7 +27,7 @@ func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, command.SUnion, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SUnion, sourceKeys[T](&s.raw, engine.Set, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others. O(n*m), for n members and m sets.
@@ -47,7 +35,7 @@ func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](codecOf[T](&s.raw))
-	return d.finish(combineSets(ctx, command.SDiff, setKeys(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, command.SDiff, sourceKeys[T](&s.raw, engine.Set, others), d.take))
 }
 
 // combineSets is not inlined, because its callers would then instantiate command.DoKeys.
@@ -68,7 +56,7 @@ func combineSets(
 //
 // Redis: SINTERCARD
 func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (int64, error) {
-	return interCard(ctx, command.SInterCard, limit, setKeys(&s.raw, others))
+	return interCard(ctx, command.SInterCard, limit, sourceKeys[T](&s.raw, engine.Set, others))
 }
 
 // StoreInter stores the intersection of sets at the receiver's key, overwriting any value there, and returns its
@@ -77,14 +65,14 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 //
 // Redis: SINTERSTORE
 func (s Set[T]) StoreInter(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, command.SInterStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SInterStore, sourceKeys[T](&s.raw, engine.Set, sets))
 }
 
 // StoreUnion is like StoreInter, but stores the union. O(n) in the total number of members.
 //
 // Redis: SUNIONSTORE
 func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, command.SUnionStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SUnionStore, sourceKeys[T](&s.raw, engine.Set, sets))
 }
 
 // StoreDiff is like StoreInter, but stores the members of the first set that are in none of the others. O(n*m), for
@@ -92,7 +80,7 @@ func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
 //
 // Redis: SDIFFSTORE
 func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, command.SDiffStore, setKeys(&s.raw, sets))
+	return storeSets(ctx, command.SDiffStore, sourceKeys[T](&s.raw, engine.Set, sets))
 }
 
 // storeSets combines the sets after the first of all, and stores the result at the first.

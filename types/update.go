@@ -130,9 +130,12 @@ func (u *update) read(ctx context.Context, d *decoder) error {
 	}
 	var err error
 	if u.inHash {
-		a := command.FieldArgs{Key: h.keyFor(u.field.pooled), Field: u.field.data}
-		err = command.Do(ctx, h.tgt, command.HGetForUpdate, h.key(), a, take)
-		err = h.checkMiss(ctx, engine.Hash, u.field.pooled, !d.found, err)
+		u.field.resetName()
+		_, err = runMembers(ctx, h, engine.Hash, writes, u.field.pooled, func(at *command.Target) (any, int, error) {
+			a := command.FieldArgs{Key: h.keyFor(u.field.pooled), Field: u.field.name()}
+			err := command.Do(ctx, at, command.HGetForUpdate, h.key(), a, take)
+			return nil, countIf(!d.found), err
+		})
 	} else {
 		err = command.Do(ctx, h.tgt, command.GetForUpdate, h.key(), command.KeyArgs{Key: h.key()}, take)
 	}
@@ -215,7 +218,7 @@ func (c codec) layout(t reflect.Type) *layout.Layout {
 func (u *update) swap(ctx context.Context, value []byte) (bool, error) {
 	h := &u.handle
 	if u.inHash {
-		field := command.FieldValueArgs{Key: h.keyFor(u.field.pooled), Field: u.field.data, Value: value}
+		field := command.FieldValueArgs{Key: h.keyFor(u.field.pooled), Field: u.field.name(), Value: value}
 		a := command.HSetIfEqualArgs{FieldValueArgs: field, Match: u.old.buf}
 		return command.Value(ctx, h.tgt, command.HSetIfEqual, h.key(), a)
 	}

@@ -84,23 +84,18 @@ func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]
 // zadd completes a with the key, the options and the members, and runs ZADD.
 func zadd(
 	ctx context.Context, h *rawHandle, a *command.ZAddArgs, o AddOptions, members *operands,
-) (r command.ZAddResult, err error) {
-	defer members.free()
+) (command.ZAddResult, error) {
 	a.NX, a.XX = o.If == IfAbsent, o.If == IfPresent
 	a.GT, a.LT = o.Only == Higher, o.Only == Lower
 	if a.NX && (a.GT || a.LT) {
-		return command.ZAddResult{}, store.ErrOptions
+		members.err = store.ErrOptions
 	}
-	if ok, err := members.ready(ctx); !ok {
-		return command.ZAddResult{}, err
-	}
-	a.Key = h.keyFor(members)
-	a.Members = members.scored
-	err = h.addMembers(ctx, engine.ZSet, members, members.parts, 1, func() error {
-		r, err = command.Value(ctx, h.tgt, command.ZAdd, h.key(), *a)
-		return err
+	return withMembers(ctx, h, engine.ZSet, adds, members, func(at *command.Target) (command.ZAddResult, int, error) {
+		a.Key = h.keyFor(members)
+		a.Members = members.scored
+		r, err := command.Value(ctx, at, command.ZAdd, h.key(), *a)
+		return r, 0, err
 	})
-	return r, err
 }
 
 // Incr increases the score of a member by the given amount and returns the new score. A missing member is added,
@@ -114,20 +109,16 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 	return zincrby(ctx, &z.raw, encode(codecOf[T](&z.raw), member), by)
 }
 
-func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (score float64, err error) {
-	defer member.free()
+func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (float64, error) {
 	if math.IsNaN(by) {
+		member.free()
 		return 0, store.ErrNaN
 	}
-	if err := member.err(); err != nil {
-		return 0, err
-	}
-	a := command.ZIncrByArgs{Key: h.keyFor(member.pooled), Member: member.data, By: by}
-	err = h.addMembers(ctx, engine.ZSet, member.pooled, [][]byte{member.data}, 1, func() error {
-		score, err = command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
-		return err
+	return withMember(ctx, h, engine.ZSet, adds, member, func(at *command.Target) (float64, int, error) {
+		a := command.ZIncrByArgs{Key: h.keyFor(member.pooled), Member: member.name(), By: by}
+		score, err := command.Value(ctx, at, command.ZIncrBy, h.key(), a)
+		return score, 0, err
 	})
-	return score, err
 }
 
 // IncrWith is like Incr, but with conditions. If they do not hold, it does nothing and ok is false. It returns

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/residedb/reside/internal/command"
@@ -59,7 +60,7 @@ func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgeb
 }
 
 // sourceKeys returns the key of first, followed by the keys of others.
-func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
+func sourceKeys[T any, S Source[T]](first *rawHandle, kind engine.Kind, others []S) sources {
 	var zero T
 	keys := make([]engine.Key, 1+len(others))
 	keys[0] = first.key()
@@ -69,7 +70,7 @@ func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
 		keys[1+i] = other.key()
 		at = at.With(other.tgt)
 	}
-	return sources{at, keys, engine.ZSet, memberTypeOf[T](first)}
+	return sources{at, keys, kind, reflect.TypeFor[T](), first.descriptor()}
 }
 
 // Union returns the union of the set and others, ordered by combined score. O(n log n) in the total number of
@@ -78,7 +79,7 @@ func sourceKeys[T any](first *rawHandle, others []Source[T]) sources {
 // Redis: ZUNION
 func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, command.ZUnion, o, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZUnion, o, sourceKeys[T](&z.raw, engine.ZSet, others), d.take))
 }
 
 // Inter returns the intersection of the set and others, ordered by combined score. O(n*k), for k sets of which the
@@ -87,7 +88,7 @@ func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T
 // Redis: ZINTER
 func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, command.ZInter, o, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZInter, o, sourceKeys[T](&z.raw, engine.ZSet, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others, with their scores. O(n*k), for n members and
@@ -96,7 +97,7 @@ func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T
 // Redis: ZDIFF
 func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], error) {
 	d := newScoredDecoder[T](codecOf[T](&z.raw))
-	return d.finish(combineZSets(ctx, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
+	return d.finish(combineZSets(ctx, command.ZDiff, CombineOptions{}, sourceKeys[T](&z.raw, engine.ZSet, others), d.take))
 }
 
 func combineZSets(
@@ -119,7 +120,7 @@ func combineZSets(
 //
 // Redis: ZUNIONSTORE
 func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, command.ZUnionStore, o, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZUnionStore, o, sourceKeys[T](&z.raw, engine.ZSet, sources))
 }
 
 // StoreInter is like StoreUnion, but stores the intersection. O(n*k), for k sources of which the smallest has n
@@ -127,7 +128,7 @@ func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZINTERSTORE
 func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, command.ZInterStore, o, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZInterStore, o, sourceKeys[T](&z.raw, engine.ZSet, sources))
 }
 
 // StoreDiff is like StoreUnion, but stores the members of the first source that are in none of the others. O(n*k),
@@ -135,7 +136,7 @@ func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZDIFFSTORE
 func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, error) {
-	return storeZSets(ctx, command.ZDiffStore, CombineOptions{}, sourceKeys(&z.raw, sources))
+	return storeZSets(ctx, command.ZDiffStore, CombineOptions{}, sourceKeys[T](&z.raw, engine.ZSet, sources))
 }
 
 // storeZSets combines the sets after the first of all, and stores the result at the first.
@@ -158,5 +159,5 @@ func storeZSets(
 //
 // Redis: ZINTERCARD
 func (z ZSet[T]) InterLen(ctx context.Context, limit int64, others ...Source[T]) (int64, error) {
-	return interCard(ctx, command.ZInterCard, limit, sourceKeys(&z.raw, others))
+	return interCard(ctx, command.ZInterCard, limit, sourceKeys[T](&z.raw, engine.ZSet, others))
 }

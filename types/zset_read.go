@@ -26,12 +26,12 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 }
 
 func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, ok bool, err error) {
-	defer member.free()
-	if err := member.err(); err != nil {
-		return 0, false, err
-	}
-	r, err := command.Value(ctx, h.tgt, command.ZScore, h.key(), command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.data})
-	return r.F, r.OK, h.checkMiss(ctx, engine.ZSet, member.pooled, !r.OK, err)
+	r, err := withMember(ctx, h, engine.ZSet, reads, member, func(at *command.Target) (reply.MaybeDouble, int, error) {
+		a := command.MemberArgs{Key: h.keyFor(member.pooled), Member: member.name()}
+		r, err := command.Value(ctx, at, command.ZScore, h.key(), a)
+		return r, countIf(!r.OK), err
+	})
+	return r.F, r.OK, err
 }
 
 // Scores atomically returns the scores of the members, in argument order. O(1) per member.
@@ -41,17 +41,16 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 	return zmscore(ctx, &z.raw, encodeAll(lookupCodecOf[T](&z.raw), members...))
 }
 
-func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []Maybe[float64], err error) {
-	defer members.free()
-	if ok, err := members.ready(ctx); !ok {
-		return nil, err
-	}
-	a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
-	err = command.Do(ctx, h.tgt, command.ZMScore, h.key(), a, func(r []reply.MaybeDouble) error {
-		scores = convertAll(r, func(s reply.MaybeDouble) Maybe[float64] { return Maybe[float64]{s.F, s.OK} })
-		return nil
+func zmscore(ctx context.Context, h *rawHandle, members *operands) ([]Maybe[float64], error) {
+	return withMembers(ctx, h, engine.ZSet, reads, members, func(at *command.Target) ([]Maybe[float64], int, error) {
+		var scores []Maybe[float64]
+		a := command.MembersArgs{Key: h.keyFor(members), Members: members.parts}
+		err := command.Do(ctx, at, command.ZMScore, h.key(), a, func(r []reply.MaybeDouble) error {
+			scores = convertAll(r, func(s reply.MaybeDouble) Maybe[float64] { return Maybe[float64]{s.F, s.OK} })
+			return nil
+		})
+		return scores, countIf(hasMissing(scores)), err
 	})
-	return scores, h.checkMiss(ctx, engine.ZSet, members, hasMissing(scores), err)
 }
 
 // Rank returns the index of a member in ascending order of score, starting at 0. ok is false if the member does not
@@ -92,11 +91,9 @@ func zrank(
 	ctx context.Context, h *rawHandle, def *command.Def[command.RankArgs, command.Ranked],
 	member operand, withScore bool,
 ) (command.Ranked, error) {
-	defer member.free()
-	if err := member.err(); err != nil {
-		return command.Ranked{}, err
-	}
-	a := command.RankArgs{Key: h.keyFor(member.pooled), Member: member.data, WithScore: withScore}
-	r, err := command.Value(ctx, h.tgt, def, h.key(), a)
-	return r, h.checkMiss(ctx, engine.ZSet, member.pooled, !r.OK, err)
+	return withMember(ctx, h, engine.ZSet, reads, member, func(at *command.Target) (command.Ranked, int, error) {
+		a := command.RankArgs{Key: h.keyFor(member.pooled), Member: member.name(), WithScore: withScore}
+		r, err := command.Value(ctx, at, def, h.key(), a)
+		return r, countIf(!r.OK), err
+	})
 }

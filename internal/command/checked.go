@@ -1,7 +1,11 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"math"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -44,6 +48,81 @@ func Check(
 			e.EndCheck(number, typ, all)
 		}
 	})
+}
+
+// A Coverage tells which members a call of CheckMembers has found to be valid.
+type Coverage uint8
+
+// The results of CheckMembers.
+const (
+	CheckedInPart  Coverage = iota // a later call continues
+	CheckedEarlier                 // all, possibly in earlier calls; members may have been added since
+	CheckedNow                     // all, in this call
+)
+
+const (
+	checkPageLen    = 128
+	checkPagesPerTx = 8
+	checkComplete   = math.MaxUint64 // the cursor after the last page
+)
+
+// CheckMembers calls check, without holding a lock, with copies of the members of the local set, sorted set or hash at
+// key. Unless the collection is small, each member passes only once for the type typ: after an error, a later call
+// continues with the page that has failed. In a transaction, which reserves the key, it reads only a few pages.
+func CheckMembers(
+	ctx context.Context, t *Target, key engine.Key, kind engine.Kind, typ engine.ElemType, check func([]byte) error,
+) (Coverage, error) {
+	var progress *atomic.Uint64
+	withEntry(ctx, t, &key, func(_ *engine.Tx, e *engine.Entry) {
+		if e != nil && e.Kind() == kind {
+			progress = e.CheckCursor(typ)
+		}
+	})
+	coverage := CheckedEarlier
+	if progress == nil {
+		progress = new(atomic.Uint64)
+		coverage = CheckedNow
+	}
+
+	for pages := 0; ; pages++ {
+		cursor := progress.Load()
+		if cursor == checkComplete {
+			return coverage, nil
+		}
+		if t.Tx != nil && pages == checkPagesPerTx {
+			return CheckedInPart, nil
+		}
+		page, err := scanMembers(ctx, t, key, kind, cursor)
+		if err != nil {
+			return CheckedInPart, err
+		}
+		for _, member := range page.Items {
+			if err := check(member); err != nil {
+				return CheckedInPart, err
+			}
+		}
+		progress.CompareAndSwap(cursor, cmp.Or(page.Cursor, checkComplete)) // a concurrent call may be further on
+	}
+}
+
+// scanMembers returns a copy of the page of members at cursor.
+func scanMembers(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, cursor uint64) (p Page, err error) {
+	def := SScan
+	switch kind {
+	case engine.Hash:
+		def = HScan
+	case engine.ZSet:
+		def = ZScan
+	}
+	a := ScanArgs{Key: key, Cursor: cursor, Count: checkPageLen, HasCount: true, NoValues: true, NoScores: true}
+	err = Do(ctx, t, def, key, a, func(page Page) error {
+		p.Cursor = page.Cursor
+		for _, member := range page.Items {
+			p.Items = append(p.Items, bytes.Clone(member))
+		}
+		return nil
+	})
+	return p, err
 }
 
 // withEntry calls f with the entry of key, or nil, under the exclusive lock of its stripe. It does nothing for a

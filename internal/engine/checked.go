@@ -3,8 +3,11 @@ package engine
 import (
 	"errors"
 	"math"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"unsafe"
+	"weak"
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
@@ -169,4 +172,28 @@ func (e *Entry) EndCheck(check uint32, t ElemType, all bool) {
 	default:
 		c.unchecked = uint32(min(int64(obj.coll.Len()-1), math.MaxUint32))
 	}
+}
+
+type cursorKey struct {
+	obj weak.Pointer[object]
+	typ ElemType
+}
+
+// checkCursors maps a cursorKey to the result of CheckCursor. Few collections have one, so objects have no field for it.
+var checkCursors sync.Map
+
+// CheckCursor returns the variable in which checks of all members of e for the type t note their progress. Unlike the
+// record, it is not cleared by changes, and it lasts as long as the collection. It is initially 0. CheckCursor returns
+// nil for a collection that is so small that each check can read it all. e must be a collection.
+func (e *Entry) CheckCursor(t ElemType) *atomic.Uint64 {
+	const maxSmallLen = 32
+	if e.packed() || e.asObject().coll.Len() <= maxSmallLen {
+		return nil
+	}
+	key := cursorKey{weak.Make(e.asObject()), t}
+	cursor, exists := checkCursors.LoadOrStore(key, new(atomic.Uint64))
+	if !exists {
+		runtime.AddCleanup(e.asObject(), func(key cursorKey) { checkCursors.Delete(key) }, key)
+	}
+	return cursor.(*atomic.Uint64)
 }

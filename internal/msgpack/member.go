@@ -3,6 +3,7 @@ package msgpack
 import (
 	"bytes"
 	"reflect"
+	"slices"
 )
 
 // This file decodes values that a collection finds by their encodings. Such a value can be found again only if it is
@@ -21,6 +22,13 @@ func MemberValue[T any](b []byte) (T, error) { return decodeValue[T](b, true) }
 func IsRegular(b []byte, t reflect.Type) bool {
 	flat := planFor(t).flat
 	return flat != nil && flat.readFlat(b, nil, false)
+}
+
+// HasFixedFields reports whether all values of type t are encoded with the same fields, so that one stored value shows
+// whether the type has changed.
+func HasFixedFields(t reflect.Type) bool {
+	flat := planFor(t).flat
+	return flat != nil && !slices.ContainsFunc(flat.fastFields, func(f fastField) bool { return f.omit })
 }
 
 // KeepsEncoding reports whether each value of type t has the same encoding after it has been encoded and decoded. That

@@ -114,17 +114,22 @@ var functions = map[string]struct {
 	fn   any
 	data *dataset
 }{
-	"types.GetMany":            {types.GetMany[int64], counter},
-	"types.GetManyWith":        {types.GetManyWith[string], counter},
-	"types.SetMany":            {types.SetMany[string], counter},
-	"types.SetManyWith":        {types.SetManyWith[string], counter},
-	"types.SetManyIfAbsent":    {types.SetManyIfAbsent[string], counter},
-	"types.PopFirst":           {types.PopFirst[string], list},
-	"types.WaitPopFirst":       {types.WaitPopFirst[string], list},
-	"types.PopFirstScored":     {types.PopFirstScored[string], zset},
-	"types.WaitPopFirstScored": {types.WaitPopFirstScored[string], zset},
-	"store.WithSync":           {store.WithSync, nothing},
-	"types.ConvertMembers":     {types.ConvertMembers[record], records},
+	"types.GetMany":             {types.GetMany[int64], counter},
+	"types.GetManyWith":         {types.GetManyWith[string], counter},
+	"types.SetMany":             {types.SetMany[string], counter},
+	"types.SetManyWith":         {types.SetManyWith[string], counter},
+	"types.SetManyIfAbsent":     {types.SetManyIfAbsent[string], counter},
+	"types.PopFirst":            {types.PopFirst[string], list},
+	"types.WaitPopFirst":        {types.WaitPopFirst[string], list},
+	"types.PopFirstScored":      {types.PopFirstScored[string], zset},
+	"types.WaitPopFirstScored":  {types.WaitPopFirstScored[string], zset},
+	"store.WithSync":            {store.WithSync, nothing},
+	"types.ConvertMembers":      {types.ConvertMembers[record], records},
+	"types.ConvertMembersCodec": {convertRecords, records},
+}
+
+func convertRecords(ctx context.Context, s *store.Store, key string) (int64, error) {
+	return types.ConvertMembersCodec(ctx, s, key, types.Strict[record]{})
 }
 
 var numbers = &dataset{name: "an array", fill: func(f *fixture, key string) {

@@ -105,6 +105,12 @@ func typesCalls() map[string]prepareFunc {
 			must(types.NewSet[struct{ Name string }](s, "set").Add(t.Context(), struct{ Name string }{"a"}))
 			return call{run: func(ctx context.Context) (any, error) { return types.ConvertMembers[record](ctx, s, "set") }}
 		},
+		"types.ConvertMembersCodec": func(t *testing.T, s *store.Store) call {
+			must(types.NewSet[string](s, "set").Add(t.Context(), "007"))
+			return call{run: func(ctx context.Context) (any, error) {
+				return types.ConvertMembersCodec(ctx, s, "set", types.Text[counted]{})
+			}}
+		},
 		"types.List.Remove with two encodings": func(t *testing.T, s *store.Store) call {
 			must(types.NewList[struct{ Name string }](s, "list").PushBack(t.Context(), struct{ Name string }{"a"}))
 			records := types.NewList[record](s, "list")

@@ -280,7 +280,7 @@ func TestElementsAreCheckedOnce(t *testing.T) {
 	requireDecodes(0)
 
 	require.NoError(t, errorOf(types.NewSet[oldTicket](s, "set").Add(ctx, oldTicket{4})))
-	requireDecodes(1)
+	requireDecodes(4) // one member proves nothing for a type with marshal methods
 	requireDecodes(0)
 }
 
@@ -354,7 +354,8 @@ func TestNumbersAreMembersWithTheirUsualText(t *testing.T) {
 	longest := strconv.FormatFloat(-0x1p-1022, 'g', -1, 64)
 	requireMemberTexts[float64](t,
 		[]string{"0", "-0", "10", "-999990", "0.5", "-123456.5", "1e+06", "1.5e+10", "1e+100", "+Inf", longest},
-		[]string{"", "1.0", "1.50", "010", "1000000", "-1000000", "1234567", "1234567.5"})
+		[]string{"", "1.0", "1.50", "010", "+1.5", "1.5e3", "1e6"})
+	requireMemberTexts[float64](t, []string{"1000000", "-1000000", "1234567", "1234567.5", "0.00001"}, nil)
 	requireMemberTexts[float32](t, []string{"0.1", "100", "1.6777216e+07"}, []string{"0.10", "16777217"})
 	requireMemberTexts[uint8](t, []string{"0", "255"}, []string{"", "256", "-1", "007", "+1"})
 	requireMemberTexts[uint64](t, []string{strconv.FormatUint(math.MaxUint64, 10)}, []string{"-1"})

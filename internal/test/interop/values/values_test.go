@@ -23,6 +23,9 @@ func TestValues(t *testing.T) {
 		"StrandedMembersFail":     testStrandedMembersFail,
 		"MixedMembersAreRepaired": testMixedMembersAreRepaired,
 		"ReturnedMembersAreFound": testReturnedMembersAreFound,
+		"SpellingsAreFound":       testSpellingsAreFound,
+		"TwinsCountOnce":          testTwinsCountOnce,
+		"ForeignTextIsNotMissed":  testForeignTextIsNotMissed,
 		"ListSearch":              testListSearch,
 		"ListSearchKeepsOrder":    testListSearchKeepsOrder,
 		"ErrorHasRemovedBytes":    testErrorHasRemovedBytes,
@@ -42,6 +45,9 @@ func TestValues(t *testing.T) {
 			})
 		}
 		t.Run("ConvertMembers", func(t *testing.T) { testConvertMembers(t, s) })
+		t.Run("ConvertSpellings", func(t *testing.T) { testConvertSpellings(t, s) })
+		t.Run("ConcurrentAdditionsLeaveNoTwin", func(t *testing.T) { testConcurrentAdditionsLeaveNoTwin(t, s) })
+		t.Run("SpellingsInLargeSet", func(t *testing.T) { testSpellingsInLargeSet(t, s) })
 		t.Run("LargeCollectionInTransaction", func(t *testing.T) { testLargeCollectionInTransaction(t, s) })
 	})
 }
@@ -155,8 +161,8 @@ func requireFound[T any](t *testing.T, ctx context.Context, db store.DB, key str
 
 func testReturnedMembersAreFound(t *testing.T, ctx context.Context, db store.DB, prefix string) {
 	noon := time.Date(2026, 7, 1, 12, 0, 0, 0, time.FixedZone("CEST", 2*60*60))
-	requireFound(t, ctx, db, prefix, noon, noon.UTC(), noon.In(time.FixedZone("", 0)))
-	requireFound(t, ctx, db, prefix, noon.In(time.FixedZone("LMT", -17762)), noon.In(time.FixedZone("LMT", 3208)))
+	requireFound(t, ctx, db, prefix, noon, noon.Add(1).UTC(), noon.Add(2).In(time.FixedZone("", 0)))
+	requireFound(t, ctx, db, prefix, noon.In(time.FixedZone("LMT", -17762)), noon.Add(1).In(time.FixedZone("LMT", 3208)))
 	requireFound[any](t, ctx, db, prefix, 7, 200, -200, int64(8), uint8(9), int32(10), "a", 1.5, noon, []any{1}, map[string]any{"n": 1})
 	requireFound(t, ctx, db, prefix, struct{ V any }{7})
 	requireFound(t, ctx, db, prefix, 0, 10, 1.5, 1e6, 1e100, math.Inf(1))
@@ -167,8 +173,8 @@ func testReturnedMembersAreFound(t *testing.T, ctx context.Context, db store.DB,
 	must(types.NewSet[string](db, prefix).Add(ctx, "007"))
 	require.ErrorIs(t, errorOf(types.NewSet[int](db, prefix).Members(ctx)), types.ErrDecode)
 	require.ErrorIs(t, errorOf(types.NewSet[uint](db, prefix).Members(ctx)), types.ErrDecode)
-	must(types.NewSet[int](db, prefix+"million").Add(ctx, 1_000_000))
-	require.ErrorIs(t, errorOf(types.NewSet[float64](db, prefix+"million").Members(ctx)), types.ErrDecode)
+	must(types.NewSet[string](db, prefix+"float").Add(ctx, "1.5e3"))
+	require.ErrorIs(t, errorOf(types.NewSet[float64](db, prefix+"float").Members(ctx)), types.ErrDecode)
 }
 
 func testListSearch(t *testing.T, ctx context.Context, db store.DB, prefix string) {
