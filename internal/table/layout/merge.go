@@ -85,7 +85,7 @@ func (m merger) mergeEntries(t *typeinfo.Type, entries, before, old []entry, dep
 		// A tag can omit an empty field, and also a struct whose known fields are empty, although its unknown ones are not.
 		f := t.Find(e.name)
 		isOmitted := f != nil && beforeByName[f.Written] == nil && written[f.Written] == nil
-		keepsOmitted := isOmitted && m.keepsBytes && f.Type.Names == nil
+		keepsOmitted := isOmitted && m.keepsBytes && (f.Type.Names == nil || string(e.value) == "null")
 		hasUnknown := isUnknown(t, e.name) || (isOmitted && m.unknown(f.Type, e.value, depth) != nil)
 		if keepsOmitted || (m.keepsUnknown && hasUnknown) {
 			merged = append(merged, e)

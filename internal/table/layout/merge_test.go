@@ -20,6 +20,7 @@ func TestEditOfJSONKeepsOtherBytes(t *testing.T) {
 		Meta   map[string]any    `json:",omitempty"`
 		Items  []item            `json:",omitempty"`
 		Labels map[string]string `json:",omitempty"`
+		Gift   *item             `json:",omitempty"`
 		Secret string            `json:"-"`
 	}
 	count := func(o *order) { o.Count++ }
@@ -39,6 +40,7 @@ func TestEditOfJSONKeepsOtherBytes(t *testing.T) {
 		{`{"Count":1,"Meta":{"z":` + large + `, "a":1.0}}`, count, `{"Count":2,"Meta":{"z":` + large + `, "a":1.0}}`},
 		{`{"Count":1,"Price":1.10,"Note":"\u0026"}`, count, `{"Count":2,"Price":1.10,"Note":"\u0026"}`},
 		{`{"Count":1,"Note":null,"Secret":"x","New":1}`, count, `{"Count":2,"Note":null,"New":1}`},
+		{`{"Count":1,"Gift":null}`, count, `{"Count":2,"Gift":null}`},
 		{`{"Note":"a"}`, func(o *order) { o.Note = "b" }, `{"Note":"b"}`},
 		{`{"Count":1,"Price":1.10}`, func(o *order) { o.Price = 0 }, `{"Count":1}`},
 		{
