@@ -49,7 +49,7 @@ func (c codec) forLookup() codec {
 func appendValue[T any](c codec, dst []byte, v T) (b []byte, err error) {
 	switch c.format() {
 	case marshal.Custom:
-		b, err = appendCustom(c, dst, v)
+		b, err = marshal.AppendWith((*c.custom).(marshal.Codec[T]), dst, v)
 	case marshal.Binary:
 		escaping := v // so that the other formats do not allocate
 		b, err = msgpack.AppendBinary(dst, &escaping, c.mode())
@@ -64,17 +64,12 @@ func appendValue[T any](c codec, dst []byte, v T) (b []byte, err error) {
 	return b, nil
 }
 
-func appendCustom[T any](c codec, dst []byte, v T) (b []byte, err error) {
-	defer msgpack.Recover(&err)
-	return (*c.custom).(Codec[T]).Append(dst, v)
-}
-
 // decodeValue decodes a value from b. No lock may be held. The result does not alias b, unless a user-defined
 // unmarshal method retains b.
 func decodeValue[T any](c codec, b []byte) (v T, err error) {
 	switch c.format() {
 	case marshal.Custom:
-		v, err = decodeCustom[T](c, b)
+		v, err = marshal.DecodeWith((*c.custom).(marshal.Codec[T]), b)
 	case marshal.Binary:
 		var escaping T // so that the other formats do not allocate
 		err = msgpack.DecodeBinary(b, &escaping)
@@ -95,9 +90,4 @@ func decodeValue[T any](c codec, b []byte) (v T, err error) {
 		return zero, c.decodeError(reflect.TypeFor[T](), err, b)
 	}
 	return v, nil
-}
-
-func decodeCustom[T any](c codec, b []byte) (v T, err error) {
-	defer msgpack.Recover(&err)
-	return (*c.custom).(Codec[T]).Decode(b)
 }

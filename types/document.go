@@ -246,7 +246,7 @@ func (p *documentPath) addTo(ctx context.Context, h *rawHandle, t reflect.Type, 
 		return p.add(ctx, h, delta)
 	}
 
-	err = h.tgt.Atomically(ctx, h.key(), func(ctx context.Context, at *command.Target) error {
+	checked := func(at *command.Target) error {
 		in := h.withTarget(at).raw
 		var matches []jsontext.Value
 		if _, err := p.get(ctx, &in, &matches); err != nil {
@@ -260,7 +260,12 @@ func (p *documentPath) addTo(ctx context.Context, h *rawHandle, t reflect.Type, 
 		}
 		sum, err = p.add(ctx, &in, delta)
 		return err
-	})
+	}
+	if h.tgt.Remote != nil { // a transaction would download the document
+		err = checked(h.tgt)
+	} else {
+		err = h.tgt.Transact(ctx, h.key(), false, checked)
+	}
 	return sum, err
 }
 

@@ -3,17 +3,14 @@ package types
 import (
 	"bytes"
 	"context"
-	"encoding/json"
-	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"math"
 	"reflect"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
@@ -56,9 +53,9 @@ func ConvertMembersCodec[T any](ctx context.Context, s *store.Store, key string,
 type conversion struct {
 	codec    codec
 	typ      reflect.Type
-	reencode func(codec, []byte) ([]byte, error) // for formats other than MessagePack
+	reencode recoder // for formats other than MessagePack
 	notation notation
-	kind     store.Type
+	kind     engine.Kind
 
 	// All batches reuse this memory.
 	members map[string]storedMember // by name
@@ -83,9 +80,15 @@ type storedMember struct {
 type renaming struct{ from, to []byte }
 
 func (c *conversion) run(ctx context.Context, s *store.Store) (converted int64, err error) {
-	c.kind, err = s.Type(ctx, c.codec.key)
-	if err != nil || c.kind == store.NoType {
+	typ, err := s.Type(ctx, c.codec.key)
+	if err != nil || typ == store.NoType {
 		return 0, err
+	}
+	kinds := map[store.Type]engine.Kind{store.SetType: engine.Set, store.ZSetType: engine.ZSet, store.HashType: engine.Hash}
+	var ok bool
+	if c.kind, ok = kinds[typ]; !ok {
+		const format = "%w: key %q is a %s, not a set, a sorted set or a hash"
+		return 0, fmt.Errorf(format, store.ErrWrongType, truncateKey(c.codec.key), typ)
 	}
 	isNeeded, err := c.check(ctx, s)
 	if err != nil || !isNeeded {
@@ -144,7 +147,7 @@ func (c *conversion) check(ctx context.Context, s *store.Store) (isNeeded bool, 
 
 	err = c.scan(ctx, s, func(m storedMember, name []byte) error {
 		isNeeded = isNeeded || !bytes.Equal(name, m.name)
-		if c.kind == store.SetType {
+		if c.kind == engine.Set {
 			return nil
 		}
 		id := maphash.Bytes(seed, name)
@@ -165,7 +168,8 @@ func (c *conversion) check(ctx context.Context, s *store.Store) (isNeeded bool, 
 
 // scan calls visit with each member, without its TTL, and with the member's converted name.
 func (c *conversion) scan(ctx context.Context, s *store.Store, visit func(m storedMember, name []byte) error) error {
-	next := func(m storedMember, err error) error {
+	a := scanArgs{raw: open(s, c.codec.key, bytesDescriptor).raw, def: command.ScanOf(c.kind), pairs: c.kind == engine.Hash}
+	for m, err := range scan(ctx, a, scannedWithValue) {
 		if err != nil {
 			return err
 		}
@@ -173,33 +177,21 @@ func (c *conversion) scan(ctx context.Context, s *store.Store, visit func(m stor
 		if err != nil {
 			return err
 		}
-		return visit(m, name)
-	}
-
-	key := c.codec.key
-	switch c.kind {
-	case store.SetType:
-		for name, err := range NewSet[[]byte](s, key).Scan(ctx, "") {
-			if err := next(storedMember{name: name}, err); err != nil {
-				return err
-			}
+		if err := visit(m, name); err != nil {
+			return err
 		}
-	case store.ZSetType:
-		for m, err := range NewZSet[[]byte](s, key).Scan(ctx, "") {
-			if err := next(storedMember{name: m.Member, score: m.Score}, err); err != nil {
-				return err
-			}
-		}
-	case store.HashType:
-		for p, err := range NewHash[[]byte, []byte](s, key).Scan(ctx, "") {
-			if err := next(storedMember{name: p.Key, value: p.Value}, err); err != nil {
-				return err
-			}
-		}
-	default:
-		return fmt.Errorf("%w: key %q is a %s, not a set, a sorted set or a hash", store.ErrWrongType, truncateKey(key), c.kind)
 	}
 	return nil
+}
+
+func scannedWithValue(s *scanner, i int) (storedMember, error) {
+	m := storedMember{name: s.item(i, &s.members)}
+	if s.pairs {
+		m.value = s.item(i+1, &s.values)
+	} else if s.scores != nil {
+		m.score = s.scores[i]
+	}
+	return m, nil
 }
 
 func (c *conversion) convert(name []byte) ([]byte, error) {
@@ -240,41 +232,14 @@ func (c *conversion) convertOther(name []byte) ([]byte, error) {
 // lossOf returns an error if current, the converted encoding of name, lacks some of its data.
 func (c *conversion) lossOf(name, current []byte) error {
 	switch {
-	case c.notation == float32Notation && wouldRound(string(name), 32),
-		c.notation == float64Notation && wouldRound(string(name), 64):
+	case c.notation == float32Notation && marshal.WouldRound(string(name), 32),
+		c.notation == float64Notation && marshal.WouldRound(string(name), 64),
+		c.notation == jsonNotation && marshal.HasRoundedNumber(name, current):
 		return errMemberRounded
-	case c.notation != jsonNotation || !bytes.ContainsAny(name, "{["):
-		return nil
-	}
-
-	// A number in an interface is decoded as a float64.
-	tokens := jsontext.NewDecoder(bytes.NewReader(name), jsontext.AllowInvalidUTF8(true))
-	for token, err := tokens.ReadToken(); err == nil; token, err = tokens.ReadToken() {
-		if token.Kind() == '0' && wouldRound(token.String(), 64) && !bytes.Contains(current, []byte(token.String())) {
-			return errMemberRounded
-		}
-	}
-	strict := json.NewDecoder(bytes.NewReader(name))
-	strict.DisallowUnknownFields()
-	if strict.Decode(reflect.New(c.typ).Interface()) != nil {
+	case c.notation == jsonNotation && marshal.HasUnknownMember(name, c.typ):
 		return errMemberField
 	}
 	return nil
-}
-
-// wouldRound reports whether text is a number that a float with the given number of bits cannot hold. Of the types that
-// are stored as text, only integers have more digits than a float64.
-func wouldRound(text string, width int) bool {
-	x, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return false
-	}
-	if width == 32 && !msgpack.FitsSingle(x) {
-		return true
-	}
-	digits := strings.TrimLeft(text, "+-0")
-	isInteger := digits != "" && strings.Trim(digits, "0123456789") == ""
-	return isInteger && strconv.FormatFloat(math.Abs(x), 'f', 0, 64) != digits
 }
 
 // rename applies batch, and returns the number of members that it has renamed. It reads them again, because they may
@@ -335,77 +300,40 @@ func laterExpiration(a, b time.Time) time.Time {
 // load sets c.members to those of the named members that exist.
 func (c *conversion) load(ctx context.Context, tx *store.Tx, names [][]byte) error {
 	clear(c.members)
-	switch c.kind {
-	case store.SetType:
-		exist, err := NewSet[[]byte](tx, c.codec.key).ContainsEach(ctx, names...)
-		for i, exists := range exist {
-			if exists {
-				c.members[unsafeString(names[i])] = storedMember{name: names[i]}
-			}
-		}
-		return err
-	case store.ZSetType:
-		scores, err := NewZSet[[]byte](tx, c.codec.key).Scores(ctx, names...)
-		for i, score := range scores {
-			if score.OK {
-				c.members[unsafeString(names[i])] = storedMember{name: names[i], score: score.V}
-			}
-		}
-		return err
-	}
-
 	hash := NewHash[[]byte, []byte](tx, c.codec.key)
-	values, err := hash.GetMany(ctx, names...)
-	if err != nil {
-		return err
-	}
-	times, err := hash.FieldExpireTimes(ctx, names...)
-	if errors.Is(err, errors.ErrUnsupported) { // an older server has no field TTLs
-		times = make([]Maybe[time.Time], len(names))
-	} else if err != nil {
-		return err
-	}
-	for i, value := range values {
-		if value.OK {
-			c.members[unsafeString(names[i])] = storedMember{name: names[i], value: value.V, expires: times[i].V}
+	times := make([]Maybe[time.Time], len(names))
+	if c.kind == engine.Hash {
+		stored, err := hash.FieldExpireTimes(ctx, names...)
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) { // an older server has no field TTLs
+			return err
 		}
+		copy(times, stored)
 	}
-	return nil
+	return command.ReadMembers(ctx, hash.raw.tgt, hash.raw.key(), c.kind, names, func(i int, value []byte, score float64) {
+		c.members[unsafeString(names[i])] = storedMember{names[i], bytes.Clone(value), score, times[i].V}
+	})
 }
 
 // replace adds members, and then removes others. In that order the key, and so its TTL, stays.
-func (c *conversion) replace(ctx context.Context, tx *store.Tx, add []storedMember, remove [][]byte) error {
-	switch c.kind {
-	case store.SetType:
-		set := NewSet[[]byte](tx, c.codec.key)
-		if _, err := set.Add(ctx, convertAll(add, func(m storedMember) []byte { return m.name })...); err != nil {
-			return err
-		}
-		_, err := set.Remove(ctx, remove...)
-		return err
-	case store.ZSetType:
-		zset := NewZSet[[]byte](tx, c.codec.key)
-		scored := convertAll(add, func(m storedMember) Scored[[]byte] { return Scored[[]byte]{m.name, m.score} })
-		if _, err := zset.AddMany(ctx, scored...); err != nil {
-			return err
-		}
-		_, err := zset.Remove(ctx, remove...)
-		return err
-	}
-
+func (c *conversion) replace(ctx context.Context, tx *store.Tx, add []storedMember, remove [][]byte) (err error) {
 	hash := NewHash[[]byte, []byte](tx, c.codec.key)
-	pairs := convertAll(add, func(m storedMember) Pair[[]byte, []byte] { return Pair[[]byte, []byte]{m.name, m.value} })
-	if _, err := hash.SetMany(ctx, pairs...); err != nil {
-		return err
+	switch c.kind {
+	case engine.Set:
+		_, err = NewSet[[]byte](tx, c.codec.key).Add(ctx, convertAll(add, func(m storedMember) []byte { return m.name })...)
+	case engine.ZSet:
+		scored := convertAll(add, func(m storedMember) Scored[[]byte] { return Scored[[]byte]{m.name, m.score} })
+		_, err = NewZSet[[]byte](tx, c.codec.key).AddMany(ctx, scored...)
+	default:
+		pairs := convertAll(add, func(m storedMember) Pair[[]byte, []byte] { return Pair[[]byte, []byte]{m.name, m.value} })
+		_, err = hash.SetMany(ctx, pairs...)
 	}
 	for _, m := range add {
-		if m.expires.IsZero() {
-			continue
-		}
-		if _, err := hash.ExpireFieldsAt(ctx, m.expires, 0, m.name); err != nil {
-			return err
+		if err == nil && !m.expires.IsZero() {
+			_, err = hash.ExpireFieldsAt(ctx, m.expires, 0, m.name)
 		}
 	}
-	_, err := hash.Remove(ctx, remove...)
-	return err
+	if err != nil {
+		return err
+	}
+	return command.RemoveMembers(ctx, hash.raw.tgt, hash.raw.key(), c.kind, remove)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // A memberType describes members or list elements that may be stored in an encoding which their Go type decodes, but
@@ -48,12 +49,9 @@ func describeText[T any](c Codec[T], self anyCodec, isJSON bool) memberType {
 // textNotation returns the notation of t with the codec JSON or Text. needsCheck is false if a member is returned as
 // it is stored.
 func textNotation(t reflect.Type, isJSON bool) (_ notation, needsCheck bool) {
-	for n := 0; t.Kind() == reflect.Pointer && n < 16; n++ { // a pointer type can refer to itself
-		t = t.Elem()
-	}
-	methods := reflect.PointerTo(t)
-	hasText := methods.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-	hasJSON := isJSON && methods.Implements(reflect.TypeFor[json.Marshaler]())
+	t = typeinfo.Indirect(t)
+	hasText := typeinfo.Has[encoding.TextMarshaler](t)
+	hasJSON := isJSON && typeinfo.Has[json.Marshaler](t)
 	isFloat := t.Kind() == reflect.Float32 || t.Kind() == reflect.Float64
 	isBytes := t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 	switch {
@@ -65,7 +63,7 @@ func textNotation(t reflect.Type, isJSON bool) (_ notation, needsCheck bool) {
 		return plainDescriptor(marshal.Float, t.Size()).notation(), true
 	case isJSON:
 		return jsonNotation, true
-	case hasText && methods.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+	case hasText && typeinfo.Has[encoding.TextUnmarshaler](t):
 		return uniqueNotation, true
 	}
 	return jsonNotation, !isBytes && t.Kind() != reflect.String && t.Kind() != reflect.Interface

@@ -94,7 +94,7 @@ func decodeEntry[T any](d *entryDecoder, unread command.Entries, e *Entry[T]) er
 		err = marshal.ErrNoKnownField
 		for j := 0; j < len(pairs); j += 2 {
 			if string(pairs[j]) == marshal.ValueField {
-				e.V, err = decodeCustom[T](d.codec, pairs[j+1])
+				e.V, err = marshal.DecodeWith((*d.codec.custom).(marshal.Codec[T]), pairs[j+1])
 			}
 		}
 	}

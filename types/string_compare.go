@@ -28,16 +28,16 @@ func (s String[T]) CompareAndSwap(ctx context.Context, old, v T) (swapped bool, 
 // Redis: SET with IFEQ, EX, PX, EXAT, PXAT, KEEPTTL
 func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry) (swapped bool, err error) {
 	c := codecOf[T](&s.raw)
-	return setIfEqual(ctx, &s.raw, encode(c.forLookup(), old), encode(c, v), e, reencode[T])
+	return setIfEqual(ctx, &s.raw, encode(c.forLookup(), old), encode(c, v), e, c, recode[T])
 }
 
-func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry, reencode reencoder) (bool, error) {
+func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry, c codec, recode recoder) (bool, error) {
 	defer old.free()
 	defer value.free()
 	if err := value.err(); err != nil {
 		return false, err
 	}
-	return ifHolds(ctx, h, old, reencode, func(match []byte) (bool, error) {
+	return ifHolds(ctx, h, old, c, recode, func(match []byte) (bool, error) {
 		a := command.SetArgs{Key: h.key(), Value: value.data, Cond: command.IfEqual, Match: match, TTL: e.ttl}
 		r, err := command.Value(ctx, h.tgt, command.Set, h.key(), a)
 		return r.Written, err
@@ -49,33 +49,20 @@ func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry,
 //
 // Redis: DELIFEQ; DELEX with IFEQ
 func (s String[T]) CompareAndDelete(ctx context.Context, old T) (deleted bool, err error) {
-	return deleteIfEqual(ctx, &s.raw, encode(lookupCodecOf[T](&s.raw), old), reencode[T])
+	return deleteIfEqual(ctx, &s.raw, encode(lookupCodecOf[T](&s.raw), old), codecOf[T](&s.raw), recode[T])
 }
 
-func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reencoder) (bool, error) {
+func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, c codec, recode recoder) (bool, error) {
 	defer old.free()
-	return ifHolds(ctx, h, old, reencode, func(match []byte) (bool, error) {
+	return ifHolds(ctx, h, old, c, recode, func(match []byte) (bool, error) {
 		return command.Value(ctx, h.tgt, command.DelIfEq, h.key(), command.DelIfEqArgs{Key: h.key(), Match: match})
 	})
-}
-
-// A reencoder decodes stored and encodes the value again.
-type reencoder func(h rawHandle, stored []byte) (operand, error)
-
-func reencode[T any](h rawHandle, stored []byte) (operand, error) {
-	c := lookupCodecOf[T](&h)
-	v, err := decodeValue[T](c, stored)
-	if err != nil {
-		return operand{}, err
-	}
-	value := encode(c, v)
-	return value, value.err()
 }
 
 // ifHolds changes the key if it holds old, and reports whether it did. change must modify the key only if its bytes
 // equal match, and report whether they did.
 func ifHolds(
-	ctx context.Context, h *rawHandle, old operand, reencode reencoder, change func(match []byte) (bool, error),
+	ctx context.Context, h *rawHandle, old operand, c codec, recode recoder, change func(match []byte) (bool, error),
 ) (bool, error) {
 	if err := old.err(); err != nil {
 		return false, err
@@ -94,12 +81,11 @@ func ifHolds(
 	if err != nil || stored == nil || bytes.Equal(stored, old.data) {
 		return false, err
 	}
-	current, err := reencode(*h, bytes.Clone(stored)) // the codec may retain the bytes that it decodes
-	defer current.free()
-	if errors.Is(err, msgpack.ErrUnknownField) { // it may be old, with a field's earlier name
+	current, err := recode(c.forLookup(), bytes.Clone(stored)) // the codec may retain the bytes that it decodes
+	if errors.Is(err, msgpack.ErrUnknownField) {               // it may be old, with a field's earlier name
 		return false, err
 	}
-	if err != nil || !bytes.Equal(current.data, old.data) {
+	if err != nil || !bytes.Equal(current, old.data) {
 		return false, nil
 	}
 	return change(stored) // if this fails too, the key has changed since it was read

@@ -82,6 +82,9 @@ func runUpdate[T any](ctx context.Context, u *update, change func(*T) error) err
 	}
 }
 
+// A recoder is an instance of recode.
+type recoder func(codec, []byte) ([]byte, error)
+
 // recode decodes stored and encodes the value again.
 func recode[T any](c codec, stored []byte) ([]byte, error) {
 	v, err := decodeValue[T](c, stored)
@@ -183,9 +186,7 @@ func (u *update) await(ctx context.Context) error {
 }
 
 // write stores value, an encoded t, if the stored bytes are still those that u has read, and reports whether it did.
-func (u *update) write(
-	ctx context.Context, value operand, t reflect.Type, recode func(codec, []byte) ([]byte, error),
-) (written bool, err error) {
+func (u *update) write(ctx context.Context, value operand, t reflect.Type, recode recoder) (written bool, err error) {
 	defer value.free()
 	if err := value.err(); err != nil {
 		return false, err

@@ -107,15 +107,8 @@ func CheckMembers(
 
 // scanMembers returns a copy of the page of members at cursor.
 func scanMembers(ctx context.Context, t *Target, key engine.Key, kind engine.Kind, cursor uint64) (p Page, err error) {
-	def := SScan
-	switch kind {
-	case engine.Hash:
-		def = HScan
-	case engine.ZSet:
-		def = ZScan
-	}
 	a := ScanArgs{Key: key, Cursor: cursor, Count: checkPageLen, HasCount: true, NoValues: true, NoScores: true}
-	err = Do(ctx, t, def, key, a, func(page Page) error {
+	err = Do(ctx, t, ScanOf(kind), key, a, func(page Page) error {
 		p.Cursor = page.Cursor
 		for _, member := range page.Items {
 			p.Items = append(p.Items, bytes.Clone(member))

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/typeinfo"
@@ -124,58 +123,6 @@ func (c valueChecker) checkNumbers(t *typeinfo.Type, v reflect.Value) error {
 	text, err := json.Marshal(v.Interface())
 	if err == nil && hasScalar(text, func(s string) bool { return jsontext.Value(s).Kind() == '0' && !keepsNumber(s, t) }) {
 		return msgpack.Explain("a document would round a number with so many digits; store it as a string", nil)
-	}
-	return nil
-}
-
-// Every decimal number with up to exactDigits digits is the text of a float64, and each float64 has a text with up to
-// floatDigits digits.
-const exactDigits, floatDigits = 15, 17
-
-// hasLongNumber reports whether text may have a number with more than exactDigits digits.
-func hasLongNumber(text []byte) bool {
-	length := 0
-	for _, c := range text {
-		length++
-		if c != '.' && (c < '0' || c > '9') {
-			length = 0
-		}
-		if length > exactDigits {
-			return true
-		}
-	}
-	return false
-}
-
-// keepsNumber reports whether a value of the type t gets number back from a document. That holds integers of 64 bits,
-// and converts any other number to a float64, which it may return with an exponent.
-func keepsNumber(number string, t *typeinfo.Type) bool {
-	isRaw := t.Go == reflect.TypeFor[json.RawMessage]()
-	if strings.ContainsAny(number, ".eE") {
-		return isFloatText(number) || (isRaw && len(significantDigits(number)) <= floatDigits)
-	}
-	readsExponent := isRaw || t.Go.Kind() != reflect.Struct // big.Int does not
-	return parseInteger(number) != nil || (readsExponent && isFloatText(number))
-}
-
-// isFloatText reports whether number has the digits of the shortest text of a float64.
-func isFloatText(number string) bool {
-	x, _ := strconv.ParseFloat(number, 64) // an overflow gives an infinity, which has other digits
-	return significantDigits(number) == significantDigits(strconv.FormatFloat(x, 'e', -1, 64))
-}
-
-func significantDigits(number string) string {
-	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
-	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
-}
-
-// parseInteger returns number as an int64 or a uint64, or nil if it is neither.
-func parseInteger(number string) any {
-	if n, err := strconv.ParseInt(number, 10, 64); err == nil {
-		return n
-	}
-	if n, err := strconv.ParseUint(number, 10, 64); err == nil {
-		return n
 	}
 	return nil
 }

@@ -2,10 +2,8 @@ package marshal
 
 import (
 	"bytes"
-	"math"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unsafe"
@@ -169,7 +167,7 @@ func (s *Strings) decodeNamed(name string, b []byte, v reflect.Value, form Forma
 	if err := s.decodeField(b, v, form); err != nil {
 		return invalidField("field "+name, v.Type(), err)
 	}
-	if form == Float && isRounded(b, v) {
+	if form == Float && WouldRound(unsafe.String(unsafe.SliceData(b), len(b)), v.Type().Bits()) {
 		return invalidField("field "+name, v.Type(), errRounded)
 	}
 	return nil
@@ -235,25 +233,6 @@ func isDigit(b []byte, v reflect.Value) bool {
 }
 
 var errRounded = msgpack.Explain("the type has fewer digits than the stored number", nil)
-
-// isRounded reports whether the float v lacks digits of text, from which it has been parsed.
-func isRounded(text []byte, v reflect.Value) bool {
-	const exactDigits = 6 // every float has at least so many
-	if len(text) <= exactDigits && (v.Float() != 0 || len(text) == 1) {
-		return false
-	}
-	if bytes.IndexByte(text, '.') < 0 {
-		if n, err := strconv.ParseUint(string(bytes.TrimPrefix(text, []byte("-"))), 10, 64); err == nil {
-			magnitude := math.Abs(v.Float())
-			return magnitude >= 1<<64 || uint64(magnitude) != n
-		}
-	}
-	if v.Kind() != reflect.Float32 {
-		return false
-	}
-	f, _ := strconv.ParseFloat(string(text), 64)
-	return !msgpack.FitsSingle(f)
-}
 
 // invalidField returns the error for a field that cannot be decoded as t. It shows the text of cause only if that cannot
 // contain a value.

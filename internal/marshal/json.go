@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
 	"sync"
 
 	"github.com/residedb/reside/internal/msgpack"
@@ -30,6 +32,12 @@ func DecodeJSON(b []byte, p any) error {
 		return explainJSON(err)
 	}
 	return nil
+}
+
+// HasUnknownMember reports whether b has a member of an object that decoding it as the type t would skip.
+func HasUnknownMember(b []byte, t reflect.Type) bool {
+	return bytes.Contains(b, []byte("{")) &&
+		jsonv2.Unmarshal(b, reflect.New(t).Interface(), json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true)) != nil
 }
 
 // explainJSON wraps err, an error of encoding/json, in an error whose text describes the cause without quoting any
@@ -114,7 +122,7 @@ func UnquoteJSON(value []byte) ([]byte, error) {
 
 // hasScalar reports whether value is or contains a scalar for which match is true.
 func hasScalar(value []byte, match func(scalar string) bool) bool {
-	if value[0] != '{' && value[0] != '[' {
+	if kind := jsontext.Value(value).Kind(); kind != '{' && kind != '[' {
 		return match(string(value))
 	}
 	for _, part := range SplitJSON(value) {

@@ -82,7 +82,7 @@ func explainDecode(cause error) error {
 	return ErrDecode
 }
 
-// A Codec is a types.Codec.
+// A Codec is the interface types.Codec.
 type Codec[T any] interface {
 	Append(dst []byte, v T) ([]byte, error)
 	Decode(b []byte) (T, error)
