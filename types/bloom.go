@@ -56,7 +56,7 @@ func bloomReserve(ctx context.Context, h *rawHandle, capacity int64, errorRate f
 //
 // Redis: BF.ADD
 func (b BloomFilter[T]) Add(ctx context.Context, v T) (added bool, err error) {
-	return bloomOne(ctx, &b.raw, command.BFAdd, encode(codecOf[T](&b.raw), v))
+	return bloomOne(ctx, &b.raw, command.BFAdd, encode(codecOf[T](&b.raw).forHashing(), v))
 }
 
 // AddEach adds elements and reports for each whether it was new. If the filter becomes full and cannot grow, AddEach
@@ -64,7 +64,7 @@ func (b BloomFilter[T]) Add(ctx context.Context, v T) (added bool, err error) {
 //
 // Redis: BF.MADD
 func (b BloomFilter[T]) AddEach(ctx context.Context, vs ...T) (added []bool, err error) {
-	return bloomEach(ctx, &b.raw, command.BFMAdd, encodeAll(codecOf[T](&b.raw), vs...))
+	return bloomEach(ctx, &b.raw, command.BFMAdd, encodeAll(codecOf[T](&b.raw).forHashing(), vs...))
 }
 
 // Contains reports whether v has probably been added. As in Redis, it returns false for a key of another type.
@@ -72,14 +72,14 @@ func (b BloomFilter[T]) AddEach(ctx context.Context, vs ...T) (added []bool, err
 //
 // Redis: BF.EXISTS
 func (b BloomFilter[T]) Contains(ctx context.Context, v T) (bool, error) {
-	return bloomOne(ctx, &b.raw, command.BFExists, encode(lookupCodecOf[T](&b.raw), v))
+	return bloomOne(ctx, &b.raw, command.BFExists, encode(lookupCodecOf[T](&b.raw).forHashing(), v))
 }
 
 // ContainsEach is like Contains for each element. O(layers) per element.
 //
 // Redis: BF.MEXISTS
 func (b BloomFilter[T]) ContainsEach(ctx context.Context, vs ...T) ([]bool, error) {
-	return bloomEach(ctx, &b.raw, command.BFMExists, encodeAll(lookupCodecOf[T](&b.raw), vs...))
+	return bloomEach(ctx, &b.raw, command.BFMExists, encodeAll(lookupCodecOf[T](&b.raw).forHashing(), vs...))
 }
 
 // Len returns the number of elements that were new when they were added, or 0 if the key does not exist. O(layers).

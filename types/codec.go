@@ -45,6 +45,14 @@ func (c codec) forLookup() codec {
 	return c
 }
 
+// forHashing returns the codec for an element of a Bloom filter or a HyperLogLog.
+func (c codec) forHashing() codec {
+	if !c.isPlain() {
+		c.descriptor |= hashedFlag
+	}
+	return c
+}
+
 // appendValue appends the encoding of v to dst. For a verbatim format it ignores dst and returns v's own bytes.
 func appendValue[T any](c codec, dst []byte, v T) (b []byte, err error) {
 	switch c.format() {

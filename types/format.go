@@ -24,6 +24,7 @@ const descriptorBits = 11
 const (
 	memberFlag descriptor = 1 << 10 // a value must be decoded so that it has the stored encoding
 	lookupFlag descriptor = 1 << 11 // a value is encoded only to find a stored one
+	hashedFlag descriptor = 1 << 12 // only a hash of the encoding is stored
 )
 
 const (
@@ -87,12 +88,14 @@ func (d descriptor) hasOneEncoding() bool { return d.isPlain() && d.format() < m
 // mode returns the purpose of encoding a value that is not plain.
 func (d descriptor) mode() msgpack.Mode {
 	switch {
-	case d&lookupFlag != 0 && d.isMember():
-		return msgpack.MemberLookup
+	case d&lookupFlag != 0 && d&(memberFlag|hashedFlag) != 0:
+		return msgpack.HashedLookup
 	case d&lookupFlag != 0:
 		return msgpack.Lookup
-	case d&^memberFlag == strictDescriptor:
+	case d&^(memberFlag|hashedFlag) == strictDescriptor:
 		return msgpack.Exact
+	case d&hashedFlag != 0:
+		return msgpack.Hashed
 	case d.isMember():
 		return msgpack.Member
 	}

@@ -31,7 +31,7 @@ func (h HyperLogLog[T]) In(tx store.DB) HyperLogLog[T] { return HyperLogLog[T]{h
 //
 // Redis: PFADD
 func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err error) {
-	return pfadd(ctx, &h.raw, encodeAll(codecOf[T](&h.raw), vs...))
+	return pfadd(ctx, &h.raw, encodeAll(codecOf[T](&h.raw).forHashing(), vs...))
 }
 
 func pfadd(ctx context.Context, h *rawHandle, elements *operands) (changed bool, err error) {

@@ -65,7 +65,7 @@ func (l *Layout) encodeStruct(e *Entry, v reflect.Value, mode msgpack.Mode) erro
 		}
 		fieldMode := mode
 		if f.IsPartial {
-			fieldMode = msgpack.Partial
+			fieldMode = msgpack.Lookup // it rejects no loss
 		}
 		if err := e.add(f.Name, field, l.forms[i], fieldMode); err != nil {
 			return msgpack.PrefixPath(f.Name, err)

@@ -244,9 +244,11 @@ func TestMarshalerInInterfaceOfMemberKeepsItsBytes(t *testing.T) {
 	v := []any{netip.MustParseAddr("10.0.0.1")}
 	_, err := msgpack.Append(nil, &v, msgpack.Member)
 	require.ErrorContains(t, err, "convert it to a string")
-	b, err := msgpack.Append(nil, &v, msgpack.MemberLookup)
-	require.NoError(t, err)
-	require.Equal(t, "\x91\xc4\x04\x0a\x00\x00\x01", string(b))
+	for _, mode := range []msgpack.Mode{msgpack.Hashed, msgpack.HashedLookup} {
+		b, err := msgpack.Append(nil, &v, mode)
+		require.NoError(t, err)
+		require.Equal(t, "\x91\xc4\x04\x0a\x00\x00\x01", string(b))
+	}
 }
 
 func TestDigitInEntryIsNotMistakenForMessagePack(t *testing.T) {

@@ -90,30 +90,22 @@ type marshaler struct {
 }
 
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
-	if w.untyped > 0 && w.mode != MemberLookup && !isNil(v) {
-		return c.encodeUntyped(w, v)
-	}
 	w.shared = w.shared || !c.copies
+
+	// In an interface, bytes would be of no use without their type.
+	if w.untyped > 0 && !isNil(v) {
+		switch {
+		case !w.mode.isHashed() && typeinfo.Has[encoding.TextMarshaler](v.Type()):
+			w.shared = true
+			b, err := AppendText(nil, v, w.mode)
+			w.text(string(b))
+			return err
+		case w.mode < Hashed:
+			return typeError(v.Type(), "in an interface would be returned as bytes; convert it to a string, or use a concrete type")
+		}
+	}
 	b, err := marshal(v, c.method)
 	w.octets(b)
-	return err
-}
-
-// encodeUntyped encodes a value in an interface as a string, because bytes would be of no use without their type.
-func (c *marshaler) encodeUntyped(w *writer, v reflect.Value) error {
-	w.shared = true
-	switch {
-	case w.mode == Member: // earlier releases look for the bytes
-		return typeError(c.typ.Go, "in an interface would be returned as bytes; convert it to a string, or use a concrete type")
-	case !typeinfo.Has[encoding.TextMarshaler](c.typ.Go) && w.mode != Lookup:
-		return typeError(c.typ.Go, "in an interface would be returned as bytes; convert it to a string, or give it MarshalText")
-	case !typeinfo.Has[encoding.TextMarshaler](c.typ.Go):
-		b, err := marshal(v, c.method)
-		w.octets(b)
-		return err
-	}
-	b, err := AppendText(nil, v, w.mode)
-	w.text(string(b))
 	return err
 }
 
@@ -218,7 +210,7 @@ type marshalOnlyCoder struct {
 }
 
 func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
-	if v.Kind() == reflect.String && (w.untyped == 0 || w.mode == Member || w.mode == MemberLookup) {
+	if v.Kind() == reflect.String && (w.untyped == 0 || w.mode.isHashed()) {
 		w.shared = true
 		if b, err := marshal(v, c.method); err == nil && string(b) == v.String() {
 			w.octets(b)

@@ -9,27 +9,30 @@ import (
 // A Mode specifies the purpose of an encoding, and thereby the values that are rejected.
 type Mode uint8
 
-// The modes. All but MemberLookup produce the same bytes.
+// The modes.
 const (
 	// Store rejects a type that has a part that cannot be stored.
 	Store Mode = iota
 	// Exact also rejects a field that is hidden only from JSON, and a value in an interface that would change its type.
 	Exact
-	// Member is like Store for a value that is identified by its encoding. It also rejects a value in an interface
-	// that would be decoded as a value with another encoding, or that has marshal methods.
+	// Member is like Hashed for a value that is read back. It also rejects a value in an interface that would be decoded
+	// as a value with another encoding, or as bytes.
 	Member
-	// Partial is for the value of a field with the tag reside:"exported".
-	Partial
+	// Hashed is like Store for a value that is identified by its encoding. So it encodes a marshaler in an interface as
+	// bytes, as earlier releases do.
+	Hashed
 	// Lookup is for a value that is only compared with stored ones. It rejects no loss.
 	Lookup
-	// MemberLookup is like Lookup, but encodes a marshaler in an interface as bytes, as earlier releases have stored it.
-	MemberLookup
+	// HashedLookup is like Lookup, with the encoding of Hashed.
+	HashedLookup
 )
+
+func (m Mode) isHashed() bool { return m == Member || m == Hashed || m == HashedLookup }
 
 // Check returns an error if m rejects the root t.
 func (m Mode) Check(t *typeinfo.Type) error {
 	switch m {
-	case Store, Member:
+	case Store, Member, Hashed:
 		return LossError(t.Losses(typeinfo.Dropped))
 	case Exact:
 		return LossError(t.Losses(typeinfo.Dropped | typeinfo.HiddenFromJSON))
@@ -49,7 +52,7 @@ func LossError(losses typeinfo.Losses) error {
 type root struct {
 	coder  coder
 	typ    *typeinfo.Type
-	passed [MemberLookup + 1]bool // by mode: the type needs no further check
+	passed [HashedLookup + 1]bool // by mode: the type needs no further check
 }
 
 // rootFor returns the cached root for t.

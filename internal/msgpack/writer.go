@@ -85,7 +85,7 @@ func (w *writer) reset() {
 }
 
 // checksLosses reports whether a value that would be stored only in part is an error.
-func (w *writer) checksLosses() bool { return w.mode < Partial && w.partial == 0 }
+func (w *writer) checksLosses() bool { return w.mode < Lookup && w.partial == 0 }
 
 // enter increments the nesting depth before v is encoded, and leave decrements it. enter returns an error if the
 // output is too long, the nesting is too deep, or v is part of a cycle.

@@ -3,6 +3,7 @@ package values
 import (
 	"context"
 	"encoding/json"
+	"net/netip"
 	"strconv"
 	"sync"
 	"testing"
@@ -257,4 +258,19 @@ func TestMembersOfGoRedisAreFound(t *testing.T) {
 	require.EqualValues(t, 1, must(types.NewSet[float32](s, "set").Remove(ctx, 0.3)))
 	east := noon.In(time.FixedZone("", 3600))
 	require.EqualValues(t, 1, must(types.NewSetCodec(s, "set", types.Text[time.Time]{}).Remove(ctx, east)))
+}
+
+// A filter that an earlier release has filled must still know its elements.
+func TestBloomFilterHashesTheBytesOfAMarshaler(t *testing.T) {
+	s := store.New(store.Options{})
+	defer func() { require.NoError(t, s.Close()) }()
+	addr := netip.MustParseAddr("10.0.0.1")
+	filter := types.NewBloomFilter[any](s, "seen")
+	_, err := filter.Add(t.Context(), addr)
+	require.NoError(t, err)
+	for _, element := range []any{addr, addr.AsSlice()} {
+		found, err := filter.Contains(t.Context(), element)
+		require.NoError(t, err)
+		require.True(t, found, "%T", element)
+	}
 }
