@@ -65,10 +65,11 @@
 // error. The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
 //
 // Members, and the fields of a hash, are compared by their encodings. Equal values, including maps, have equal
-// encodings, but times with different offsets do not. A call returns only members that it can find again. If they are in
-// MessagePack, a miss or an addition also checks one member of the collection, which a remote store fetches at most once
-// a second. A search in a list of such values reads the whole list if it finds no equal encoding, or if elements near
-// either end have an old one. Otherwise it can pass over an old element that is equal to the one that it finds.
+// encodings, but times with different offsets do not. "Members" in the README lists the other spellings that a call
+// tries, and the check that follows a miss. A call with such a value runs in a transaction, except for a search in a remote
+// list. A remote store fetches the sample for the check at most once a second. A search in a list of values in MessagePack
+// or JSON reads the whole list if it finds no equal encoding, or if elements near either end have an old one. Otherwise it
+// can pass over an old element that is equal to the one that it finds.
 //
 // MessagePack is binary, and text from other Redis clients can be mistaken for it: "5" is decoded as 53 into an any or
 // a *int. For data that other clients share, use the codec [Text] or [JSON].
