@@ -42,7 +42,7 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 	case marshal.Bytes:
 		b = *(*[]byte)(v.ptr)
 	case marshal.Int:
-		b = (*short.Decimal)(number[:]).Format(loadInt(d, v.ptr))
+		b = (*short.Decimal)(number[:]).Format(marshal.LoadInt(d.size(), v.ptr))
 	case marshal.Uint, marshal.Bool:
 		b, _ = appendPlain(d, number[:0], v.ptr) // only a time can fail
 	case marshal.Float:

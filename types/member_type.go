@@ -5,7 +5,6 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
-	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
@@ -69,7 +68,7 @@ func textNotation(t reflect.Type, isJSON bool) (_ notation, needsCheck bool) {
 	return jsonNotation, !isBytes && t.Kind() != reflect.String && t.Kind() != reflect.Interface
 }
 
-var textTypes sync.Map // from the reflect.Type of a textCodec to its memberType
+var textTypes typeinfo.Cache[reflect.Type, memberType] // by the type of a textCodec
 
 // textTypeOf returns the type of the members that custom encodes. That is zero unless custom is JSON or Text.
 func textTypeOf(custom anyCodec) memberType {
@@ -77,11 +76,7 @@ func textTypeOf(custom anyCodec) memberType {
 	if !ok {
 		return memberType{}
 	}
-	t, ok := textTypes.Load(reflect.TypeOf(c))
-	if !ok {
-		t, _ = textTypes.LoadOrStore(reflect.TypeOf(c), c.memberType(c))
-	}
-	return t.(memberType)
+	return textTypes.Get(reflect.TypeOf(c), func(reflect.Type) memberType { return c.memberType(c) })
 }
 
 // id returns the identity of t in the engine.

@@ -19,8 +19,7 @@ func decodeUnvalidated(d descriptor, b []byte, dst unsafe.Pointer) bool {
 	case marshal.Bytes:
 		return decodePlain(d, b, dst)
 	case marshal.Int:
-		if n, ok := engine.ParseShortInt(b); ok && fitsInt(d, n) {
-			storeInt(d, n, dst)
+		if marshal.DecodeShortInt(d.size(), b, dst) {
 			return true
 		}
 	case marshal.Bool:

@@ -120,7 +120,7 @@ func (e *Engine) IncrByFast(
 	var deadline int64
 	ok = true
 	if old != nil {
-		sum, ok = ParseShortInt(old.Bytes())
+		sum, ok = short.ParseInt(old.Bytes())
 		deadline = old.Deadline()
 	}
 
@@ -141,32 +141,6 @@ func (e *Engine) IncrByFast(
 // maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot
 // overflow.
 const maxFastIncr = 1_000_000_000_000_000_000
-
-// ParseShortInt parses a decimal integer of at most 18 digits. It accepts only the canonical form that strconv
-// produces.
-func ParseShortInt(b []byte) (n int64, ok bool) {
-	digits := b
-	if len(b) > 0 && b[0] == '-' {
-		digits = b[1:]
-	}
-	if len(digits) == 0 || len(digits) > 18 {
-		return 0, false
-	}
-	if digits[0] == '0' && len(b) > 1 { // a leading zero, or "-0"
-		return 0, false
-	}
-
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-		n = n*10 + int64(c-'0')
-	}
-	if len(digits) < len(b) {
-		n = -n
-	}
-	return n, true
-}
 
 // AcquireBytes is the fast path for overwriting bytes of a raw-encoded string. name is the keyspace event of the
 // change. If usable reports true for the string, AcquireBytes returns its bytes with the stripe locked, and the caller

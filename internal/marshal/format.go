@@ -2,9 +2,10 @@ package marshal
 
 import (
 	"encoding"
+	"errors"
 	"reflect"
-	"strconv"
 	"time"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/typeinfo"
@@ -66,72 +67,39 @@ func formatOfKind(t reflect.Type) Format {
 
 // appendField appends the encoding of v in the given format to dst.
 func appendField(dst []byte, v reflect.Value, form Format, mode msgpack.Mode) ([]byte, error) {
-	switch form {
-	case String:
-		return append(dst, v.String()...), nil
-	case Bytes:
-		return append(dst, v.Bytes()...), nil
-	case Bool:
-		if v.Bool() {
-			return append(dst, '1'), nil
-		}
-		return append(dst, '0'), nil
-	case Int:
-		return strconv.AppendInt(dst, v.Int(), 10), nil
-	case Uint:
-		return strconv.AppendUint(dst, v.Uint(), 10), nil
-	case Float:
-		return strconv.AppendFloat(dst, v.Float(), 'g', -1, v.Type().Bits()), nil
-	case Text:
+	switch {
+	case form == Text:
 		return AppendText(dst, v)
-	case Time:
-		// The general case below explains an error.
-		t, _ := reflect.TypeAssert[time.Time](v)
-		if b, err := t.AppendBinary(dst); err == nil {
-			return b, nil
-		}
+	case form == String: // the common case needs no address
+		return append(dst, v.String()...), nil
+	case form < String || !v.CanAddr(): // a marshal method may retain its receiver
+		copied := reflect.New(v.Type()).Elem()
+		copied.Set(v)
+		v = copied
 	}
-	p := reflect.New(v.Type())
-	p.Elem().Set(v)
-	if form == Msgpack {
-		return msgpack.Append(dst, p.Interface(), mode)
+	switch form {
+	case Msgpack:
+		return msgpack.Append(dst, v.Addr().Interface(), mode)
+	case Binary:
+		return msgpack.AppendBinary(dst, v.Addr().Interface(), mode)
 	}
-	return msgpack.AppendBinary(dst, p.Interface(), mode)
+	return AppendPlain(form, v.Type().Size(), dst, unsafe.Pointer(v.UnsafeAddr()))
 }
 
+var errNotPlain = errors.New("invalid text")
+
 // decodeField decodes b, as encoded by appendField, into v.
-func decodeField(b []byte, v reflect.Value, form Format) (err error) {
-	var n int64
-	var u uint64
-	var x float64
+func decodeField(b []byte, v reflect.Value, form Format) error {
 	switch form {
-	case String:
-		v.SetString(string(b))
-	case Bytes:
-		v.SetBytes(append([]byte{}, b...))
-	case Bool:
-		var truth bool
-		truth, err = strconv.ParseBool(string(b))
-		v.SetBool(truth)
-	case Int:
-		n, err = strconv.ParseInt(string(b), 10, v.Type().Bits())
-		v.SetInt(n)
-	case Uint:
-		u, err = strconv.ParseUint(string(b), 10, v.Type().Bits())
-		v.SetUint(u)
-	case Float:
-		x, err = strconv.ParseFloat(string(b), v.Type().Bits())
-		v.SetFloat(x)
 	case Msgpack:
-		err = msgpack.Decode(b, v.Addr().Interface())
+		return msgpack.Decode(b, v.Addr().Interface())
+	case Binary:
+		return msgpack.DecodeBinary(b, v.Addr().Interface())
 	case Text:
-		err = DecodeText(b, v)
-	case Time:
-		var t time.Time
-		err = t.UnmarshalBinary(b)
-		*timeAt(v) = t.UTC()
-	default:
-		err = msgpack.DecodeBinary(b, v.Addr().Interface())
+		return DecodeText(b, v)
 	}
-	return err
+	if !DecodePlain(form, v.Type().Size(), b, unsafe.Pointer(v.UnsafeAddr())) {
+		return errNotPlain
+	}
+	return nil
 }

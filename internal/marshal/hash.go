@@ -2,10 +2,10 @@ package marshal
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/typeinfo"
@@ -13,65 +13,49 @@ import (
 
 // A HashLayout maps a struct to the fields of a hash by its redis tags, as go-redis does. It is immutable.
 type HashLayout struct {
-	fields []HashField
-	byName map[string]*HashField
+	described *typeinfo.Type
+	fields    []HashField // by their IDs
+	err       error       // the reason why a hash cannot store the type
 }
 
-var hashLayouts sync.Map // from reflect.Type to *HashLayout
+var hashLayouts typeinfo.Cache[reflect.Type, *HashLayout]
 
 // HashLayoutOf returns the layout of t, or an error if t is not a struct that a hash can store.
 func HashLayoutOf(t reflect.Type) (*HashLayout, error) {
-	if l, ok := hashLayouts.Load(t); ok {
-		return l.(*HashLayout), nil
-	}
-	l, err := newHashLayout(t)
-	if err != nil {
-		return nil, err
-	}
-	hashLayouts.Store(t, l)
-	return l, nil
+	l := hashLayouts.Get(t, newHashLayout)
+	return l, l.err
 }
 
 func explainf(format string, args ...any) error {
 	return msgpack.Explain(fmt.Sprintf(format, args...), nil)
 }
 
-func newHashLayout(t reflect.Type) (*HashLayout, error) {
-	if t.Kind() != reflect.Struct {
-		return nil, explainf("the type is not a struct")
+func newHashLayout(t reflect.Type) *HashLayout {
+	l := &HashLayout{described: typeinfo.Hash.Of(t)}
+	l.err = msgpack.Store.Check(l.described)
+	if t.Kind() != reflect.Struct || (l.err == nil && len(l.described.Fields) == 0) {
+		l.err = explainf("the type is not a struct, or has no field with a name in a redis tag")
 	}
-	described := typeinfo.Hash.Of(t)
-	if err := msgpack.Store.Check(described); err != nil {
-		return nil, err
-	}
-	if len(described.Fields) == 0 {
-		return nil, explainf("the struct has no field with a name in a redis tag")
-	}
-	l := &HashLayout{make([]HashField, len(described.Fields)), map[string]*HashField{}}
-	for i, field := range described.Fields {
+	for _, field := range l.described.Fields {
 		f, err := newHashField(field)
-		if err != nil {
-			return nil, explainf(`the field %s %v, or omit it with the tag redis:"-"`, t.Field(field.Index[0]).Name, err)
+		if err != nil && l.err == nil {
+			l.err = explainf(`the field %s %v, or omit it with the tag redis:"-"`, t.Field(field.Index[0]).Name, err)
 		}
-		l.fields[i] = f
-		l.byName[f.name] = &l.fields[i]
+		l.fields = append(l.fields, f)
 	}
-	return l, nil
+	return l
 }
 
 // Has reports whether the struct has a field for the hash field with the given name.
-func (l *HashLayout) Has(name []byte) bool { return l.byName[string(name)] != nil }
+func (l *HashLayout) Has(name []byte) bool { return l.described.Find(name) != nil }
 
 // Field returns the field that has the given name in the hash. The error lists the valid names.
 func (l *HashLayout) Field(name string) (*HashField, error) {
-	if f := l.byName[name]; f != nil {
-		return f, nil
+	if f := l.described.Names[name]; f != nil {
+		return &l.fields[f.ID], nil
 	}
-	names := make([]string, len(l.fields))
-	for i := range l.fields {
-		names[i] = l.fields[i].name
-	}
-	return nil, explainf("no field is named %.100q; the redis tags name %s", name, strings.Join(names, ", "))
+	names := strings.Join(slices.Sorted(maps.Keys(l.described.Names)), ", ")
+	return nil, explainf("no field is named %.100q; the redis tags name %s", name, names)
 }
 
 // A HashUpdate holds the fields that a write sets, and the names of those that it removes.
@@ -141,7 +125,7 @@ func (u *HashUpdate) set(f *HashField, field reflect.Value) error {
 // not retain pairs. The error's message does not reveal the stored bytes.
 func (l *HashLayout) Decode(pairs [][]byte, v reflect.Value) error {
 	for i := 0; i < len(pairs); i += 2 {
-		f := l.byName[string(pairs[i])]
+		f := &l.fields[l.described.Find(pairs[i]).ID]
 		field := v.Field(f.index)
 		if field.Kind() == reflect.Pointer {
 			field.Set(reflect.New(f.typ))

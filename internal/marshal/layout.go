@@ -2,7 +2,6 @@ package marshal
 
 import (
 	"reflect"
-	"sync"
 
 	"github.com/residedb/reside/internal/typeinfo"
 )
@@ -25,8 +24,7 @@ type Layout struct {
 	writesWhole bool
 }
 
-// These map a reflect.Type to its *Layout.
-var defaultLayouts, textLayouts sync.Map
+var defaultLayouts, textLayouts typeinfo.Cache[reflect.Type, *Layout]
 
 // LayoutOf returns the layout of t in the default encoding, or in that of types.Text.
 func LayoutOf(t reflect.Type, text bool) *Layout {
@@ -34,11 +32,7 @@ func LayoutOf(t reflect.Type, text bool) *Layout {
 	if text {
 		layouts = &textLayouts
 	}
-	l, ok := layouts.Load(t)
-	if !ok {
-		l, _ = layouts.LoadOrStore(t, newLayout(t, text))
-	}
-	return l.(*Layout)
+	return layouts.Get(t, func(t reflect.Type) *Layout { return newLayout(t, text) })
 }
 
 func newLayout(t reflect.Type, text bool) *Layout {

@@ -74,7 +74,7 @@ func checkFastPath(t *testing.T, b []byte) {
 	}
 	again := have.canonical(t)
 	input := bytes.Clone(b)
-	shared, err := RecordValue[scalars](input, nil, nil)
+	shared, err := RecordValue[scalars](input, nil, nil, nil)
 	require.NoError(t, err)
 	clear(input) // the result must not alias it
 	require.Equal(t, again, shared.canonical(t), "%x", b)

@@ -2,7 +2,6 @@ package msgpack
 
 import (
 	"reflect"
-	"sync"
 	"sync/atomic"
 	"unsafe"
 
@@ -19,7 +18,7 @@ type plan struct {
 }
 
 var (
-	plans       sync.Map // from reflect.Type to *plan
+	plans       typeinfo.Cache[reflect.Type, *plan]
 	recentPlans [256]atomic.Pointer[plan]
 )
 
@@ -34,15 +33,12 @@ func planFor(t reflect.Type) *plan {
 	if p := recent.Load(); p != nil && p.typ == id {
 		return p
 	}
-	p := loadPlan(t)
+	p := plans.Get(t, newPlan)
 	recent.Store(p)
 	return p
 }
 
-func loadPlan(t reflect.Type) *plan {
-	if p, ok := plans.Load(t); ok {
-		return p.(*plan)
-	}
+func newPlan(t reflect.Type) *plan {
 	root := newState().rootFor(t)
 	p := &plan{typ: TypeID(t), keepsEncoding: root.typ.Losses(typeinfo.Dropped|typeinfo.Untyped).List == nil}
 	if c, ok := root.coder.(*record); ok && c.isFlat {
@@ -51,6 +47,5 @@ func loadPlan(t reflect.Type) *plan {
 	if root.check(Exact) == nil {
 		p.lossless = p.flat
 	}
-	plans.Store(t, p)
 	return p
 }

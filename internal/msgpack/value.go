@@ -3,6 +3,8 @@ package msgpack
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // slot is a reusable variable for encoding or decoding a T. It saves the allocation that reflection would otherwise force.
@@ -33,28 +35,33 @@ func decodeWithState[T any](b []byte, isMember bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	k.reader.keepsWidth = isMember
-	return value[T](k, b)
+	return value[T](k, b, nil)
 }
 
-// RecordValue is like Value, for a record of a table. The stored fields in accepted are known, as if a tag omitted
-// them. If skipped is not nil, RecordValue sets it to true if b has a field that T lacks.
-func RecordValue[T any](b []byte, accepted map[FieldName]bool, skipped *bool) (v T, err error) {
+// RecordValue is like Value, for a record of a table. If described is not nil, it replaces the description of T. The
+// stored fields in accepted are known, as if a tag omitted them. If skipped is not nil, RecordValue sets it to true if b
+// has a field that T lacks.
+func RecordValue[T any](b []byte, described *typeinfo.Type, accepted map[FieldName]bool, skipped *bool) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
 	k.reader.accepted = accepted
-	v, err = value[T](k, b)
+	v, err = value[T](k, b, described)
 	if skipped != nil && k.reader.skipped {
 		*skipped = true
 	}
 	return v, err
 }
 
-func value[T any](k *state, b []byte) (v T, err error) {
+func value[T any](k *state, b []byte, described *typeinfo.Type) (v T, err error) {
 	s := slotOf[T](k)
 	if s.at == nil {
 		s.allocate()
 	}
-	err = k.reader.read(b, s.root.coder, s.value)
+	c := s.root.coder
+	if described != nil {
+		c = k.coderFor(s.value.Type(), described)
+	}
+	err = k.reader.read(b, c, s.value)
 	if err == nil && k.reader.keepsWidth {
 		err = k.checkEncoding(s.root, s.value, b)
 	}

@@ -82,6 +82,22 @@ func (t *Type) Excludes(name []byte) bool {
 	return false
 }
 
+// AddAlias lets the struct t decode the field with the given name from alias too. It reports false if there is no such
+// field, or a tag omits alias.
+func (t *Type) AddAlias(name string, alias []byte) bool {
+	f := t.Names[name]
+	if f == nil || t.Excludes(alias) {
+		return false
+	}
+	added := *f
+	added.Name = string(alias)
+	added.Alias = added.Name
+	added.ID = len(t.All)
+	t.Names[added.Name] = &added
+	t.All = append(t.All, &added)
+	return true
+}
+
 // A usage says what an encoding does with a field of a struct.
 type usage int
 

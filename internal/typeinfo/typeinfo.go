@@ -81,43 +81,44 @@ type Encoding struct {
 	field   func(owner reflect.Type, field reflect.StructField, f *Field) usage
 	resolve func(*builder, *Type) // sets Fields, and adds the other decoded names to All
 
-	cache sync.Map // from cacheKey to *Type
-}
-
-type cacheKey struct {
-	typ    reflect.Type
-	byKind bool
+	cache, byKindCache Cache[reflect.Type, *Type]
 }
 
 // Of returns the description of t.
-func (e *Encoding) Of(t reflect.Type) *Type { return e.cached(cacheKey{t, false}) }
+func (e *Encoding) Of(t reflect.Type) *Type { return e.cache.Get(t, e.New) }
 
 // ByKind is like Of, but ignores the methods of t itself.
-func (e *Encoding) ByKind(t reflect.Type) *Type { return e.cached(cacheKey{t, true}) }
+func (e *Encoding) ByKind(t reflect.Type) *Type {
+	return e.byKindCache.Get(t, func(t reflect.Type) *Type { return e.build(t, true) })
+}
 
 // New is like Of, but the caller may modify the result.
-func (e *Encoding) New(t reflect.Type) *Type { return e.build(cacheKey{t, false}) }
+func (e *Encoding) New(t reflect.Type) *Type { return e.build(t, false) }
 
-func (e *Encoding) cached(key cacheKey) *Type {
-	t, ok := e.cache.Load(key)
+// A Cache holds values that are derived from types. The zero value is ready to use.
+type Cache[K comparable, V any] struct{ values sync.Map }
+
+// Get returns the value for key. Concurrent first calls may each call build, but all return the same result.
+func (c *Cache[K, V]) Get(key K, build func(K) V) V {
+	v, ok := c.values.Load(key)
 	if !ok {
-		t, _ = e.cache.LoadOrStore(key, e.build(key))
+		v, _ = c.values.LoadOrStore(key, build(key))
 	}
-	return t.(*Type)
+	return v.(V)
 }
 
 // A builder describes one root. Roots share no descriptions, because the form of a recursive type depends on the type
 // through which it is entered; see resolveInOrder.
 type builder struct {
 	encoding *Encoding
-	seen     map[cacheKey]*Type
+	seen     map[reflect.Type]*Type
 	all      []*Type
 	deferred []func() // to run when all types are complete
 }
 
-func (e *Encoding) build(key cacheKey) *Type {
-	b := &builder{encoding: e, seen: map[cacheKey]*Type{}}
-	root := b.describe(key.typ, key.byKind)
+func (e *Encoding) build(t reflect.Type, byKind bool) *Type {
+	b := &builder{encoding: e, seen: map[reflect.Type]*Type{}}
+	root := b.describe(t, byKind)
 	for _, run := range b.deferred {
 		run()
 	}
@@ -139,12 +140,13 @@ func (b *builder) part(t reflect.Type) *Type {
 
 func (b *builder) describe(goType reflect.Type, byKind bool) *Type {
 	goType = Indirect(goType)
-	key := cacheKey{goType, byKind}
-	if t := b.seen[key]; t != nil {
+	if t := b.seen[goType]; t != nil {
 		return t
 	}
 	t := &Type{Go: goType, encoding: b.encoding}
-	b.seen[key] = t
+	if !byKind {
+		b.seen[goType] = t
+	}
 	b.all = append(b.all, t)
 	defer func() { t.isComplete = true }()
 

@@ -129,7 +129,7 @@ func (c *core) endCall(l *call, results []*header, err error, thrown any) {
 	} else if l.inTx && errors.Is(err, errs.ErrInTx) {
 		text := fmt.Sprintf("reside: the loader of cache %q cannot use the store inside a transaction: "+
 			"read the cache before the transaction, or use Peek and read a missing value through tx", c.name())
-		err = &rewordedError{text, err}
+		err = errs.Reword(text, err)
 	}
 
 	inTime := c.watchdog.stop(l, err)

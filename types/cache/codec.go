@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/marshal"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/internal/typeinfo"
@@ -51,7 +52,7 @@ func (c *core) codecError(kind, cause error) error {
 	}
 	_, value := c.typed.types()
 	text := fmt.Sprintf("cannot %s a value of type %v%s", verb, value, msgpack.Reason(cause))
-	return &rewordedError{text, errors.Join(kind, cause)}
+	return errs.Reword(text, errors.Join(kind, cause))
 }
 
 // fileError adds the operation and the cache's name to err, unless it is nil.

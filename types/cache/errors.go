@@ -39,23 +39,14 @@ var (
 	// errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
 	errNaN = errors.New("reside: invalid cache key: it contains a NaN, which never equals itself")
 
-	errCacheClosed = &rewordedError{"reside: the cache is closed", ErrClosed}
-	errNegativeTTL = &rewordedError{"reside: invalid TTL for a cache: it must not be negative", ErrExpiry}
+	errCacheClosed = errs.Reword("reside: the cache is closed", ErrClosed)
+	errNegativeTTL = errs.Reword("reside: invalid TTL for a cache: it must not be negative", ErrExpiry)
 )
-
-// A rewordedError matches its cause, but does not show the cause's text, which is meant for the users of a store.
-type rewordedError struct {
-	text  string
-	cause error
-}
-
-func (e *rewordedError) Error() string { return e.text }
-func (e *rewordedError) Unwrap() error { return e.cause }
 
 // weightError returns the error for an entry that is heavier than the whole cache may be.
 func weightError(weight, limit int64) error {
 	text := fmt.Sprintf("reside: cache entry weight %d exceeds MaxWeight %d", weight, limit)
-	return &rewordedError{text, errs.ErrOversized}
+	return errs.Reword(text, errs.ErrOversized)
 }
 
 // optionsError returns an ErrOptions for the named call or type.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/types"
 )
@@ -109,19 +110,13 @@ func (q *Queue[T]) decode(s *stored) (Job[T], error) {
 	return job, nil
 }
 
-// A codecError is an error of a custom codec. Its message omits the cause, which may quote the value.
-type codecError struct{ kind, cause error }
-
-func (e codecError) Error() string { return e.kind.Error() + msgpack.Reason(e.cause) }
-
-func (e codecError) Unwrap() []error { return []error{e.kind, e.cause} }
-
-// ensureIs returns an error that matches both err and kind.
+// ensureIs returns an error that matches both err and kind. Its message omits that of a custom codec, which may quote
+// the value.
 func ensureIs(err, kind error) error {
 	if errors.Is(err, kind) {
 		return err
 	}
-	return codecError{kind, err}
+	return errs.Reword(kind.Error()+msgpack.Reason(err), errors.Join(kind, err))
 }
 
 // millis returns d in milliseconds, rounded up. It returns 0 if d is negative.

@@ -44,10 +44,9 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	if flat := c.types.flat; flat.Accepts(b) && flat.Decode(string(b), unsafe.Pointer(&v)) {
 		return v, nil
 	}
-	b = c.types.withOwnNames(b)
 	switch {
 	case c.types.layout.IsMsgpack(): // also for types.Strict
-		v, err = msgpack.RecordValue[V](b, c.types.acceptedFields, skipped)
+		v, err = msgpack.RecordValue[V](b, c.types.current().Root(), c.types.acceptedFields, skipped)
 	case c.custom != nil:
 		v, err = marshal.DecodeWith(c.custom, b)
 	default:

@@ -94,26 +94,21 @@ func (r replacer) Normalize(key, old, value []byte) ([]byte, error) {
 	// An unknown field is misspelled, unless another release has stored it. A large type is only partly described.
 	var allowed []string
 	if old != nil && t.checkRecord(key, old) == nil {
-		allowed = t.types.layout.Unknown(t.types.withOwnNames(old))
+		allowed = t.types.current().Unknown(old)
 	}
-	value = t.types.withOwnNames(value)
-	for _, path := range t.types.layout.Unknown(value) {
+	for _, path := range t.types.current().Unknown(value) {
 		if !slices.Contains(allowed, path) {
 			return nil, errorf(types.ErrDecode, "the record type has no field %s", path)
 		}
 	}
 	// Unlike nil, an empty result is a record.
-	return append([]byte{}, t.types.layout.KeepUnedited(normal, value, t.recode)...), nil
+	return append([]byte{}, t.types.current().KeepUnedited(normal, value, t.recode)...), nil
 }
 
 // checkEdit applies the checks of the reside command to value, a new version of old. The decoder alone would pad or cut
 // an array, and set a missing field to zero. The stored description may lack the latest fields, so it uses its own.
 func (t *table) checkEdit(old, value []byte) error {
-	checker := (*layout.Description)(nil).Add(t.types.layout, nil).Checker()
-	value = t.types.withOwnNames(value)
-	if old != nil {
-		old = t.types.withOwnNames(old)
-	}
+	checker := (*layout.Description)(nil).Add(t.types.current(), nil).Checker()
 	if err := checker.Check(old, value, nil); err != nil {
 		return err
 	}

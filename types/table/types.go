@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,13 +50,8 @@ func (r *recordTypes) init(record, codec reflect.Type, accept string) {
 // accepts reports whether the options acknowledge p.
 func (r *recordTypes) accepts(p layout.Problem) bool { return slices.Contains(r.accepted, p.Token) }
 
-// withOwnNames returns a stored record without the names that later releases have given its fields.
-func (r *recordTypes) withOwnNames(record []byte) []byte {
-	if later := r.laterNames.Load(); later != nil {
-		return later.Rename(record)
-	}
-	return record
-}
+// current returns the layout with the names that later releases have given the fields.
+func (r *recordTypes) current() *layout.Layout { return cmp.Or(r.laterNames.Load(), r.layout) }
 
 // describe returns the union of stored, which may be nil, and the table's types.
 func (t *table) describe(stored *layout.Description) *layout.Description {
@@ -148,10 +144,7 @@ func (t *table) compareTypes(state *inspection) (differences []layout.Problem, u
 	if len(state.sample) == 0 {
 		return nil, nil
 	}
-	l := t.types.layout
-	if later := t.types.laterNames.Load(); later != nil {
-		l = later
-	}
+	l := t.types.current()
 
 	// Older versions of this package store no types, so the records themselves are compared too.
 	var unknown []string

@@ -120,7 +120,7 @@ func (t *table) keepUnknownFields(value []byte, old version, skipped bool) []byt
 	if !old.exists || !mayHaveUnknown {
 		return value
 	}
-	return t.types.layout.KeepUnedited(value, t.types.withOwnNames(old.value), t.recode)
+	return t.types.current().KeepUnedited(value, old.value, t.recode)
 }
 
 // commitUpdate stores value, provided that the record is still old. Otherwise it returns the current record, and

@@ -46,3 +46,14 @@ func (e *GapError) Error() string {
 
 // Is reports whether target is ErrGap.
 func (e *GapError) Is(target error) bool { return target == ErrGap }
+
+// Reword returns an error that matches cause, but has only the given text.
+func Reword(text string, cause error) error { return &rewordedError{text, cause} }
+
+type rewordedError struct {
+	text  string
+	cause error
+}
+
+func (e *rewordedError) Error() string { return e.text }
+func (e *rewordedError) Unwrap() error { return e.cause }

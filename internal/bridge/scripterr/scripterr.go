@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/errs"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -53,20 +54,20 @@ func Reword(err error, keys string) error {
 	var raised *Error
 	switch {
 	case errors.Is(err, engine.ErrWrongType):
-		return &rewordedError{"reside: " + keys + " holds another type; use another name, or delete the key", err}
+		return errs.Reword("reside: "+keys+" holds another type; use another name, or delete the key", err)
 	case errors.Is(err, engine.ErrInTx):
-		return &rewordedError{engine.ErrCannotJoin.Error(), err}
+		return errs.Reword(engine.ErrCannotJoin.Error(), err)
 	case !errors.As(err, &raised):
 		return err
 	case raised.Code == "OOM" && strings.HasPrefix(raised.Text, "command"):
-		return &rewordedError{engine.ErrNoMemory.Error(), err}
+		return errs.Reword(engine.ErrNoMemory.Error(), err)
 	case errors.Is(err, engine.ErrReplica):
-		return &rewordedError{engine.ErrReplica.Error(), err}
+		return errs.Reword(engine.ErrReplica.Error(), err)
 	case errors.Is(err, engine.ErrFrozen):
-		return &rewordedError{engine.ErrFrozen.Error(), err}
+		return errs.Reword(engine.ErrFrozen.Error(), err)
 	}
 	text := command.TrimScriptPosition(strings.TrimPrefix(raised.Code+" "+raised.Text, "ERR "))
-	return &rewordedError{"reside: " + strings.Replace(text, "ACL failure in script: ", "NOPERM ", 1), err}
+	return errs.Reword("reside: "+strings.Replace(text, "ACL failure in script: ", "NOPERM ", 1), err)
 }
 
 // ForLog returns an error that describes the failure err of a call to a store, and that a store's log prints in full.
@@ -127,11 +128,3 @@ func describeReply(code, text string) error {
 	}
 	return asynclog.Errorf("error reply %s %s", code, asynclog.Withheld)
 }
-
-type rewordedError struct {
-	text string
-	err  error
-}
-
-func (e *rewordedError) Error() string { return e.text }
-func (e *rewordedError) Unwrap() error { return e.err }

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // ParseInt parses a decimal int64 in the only form that Redis accepts: no plus sign, leading zeros, spaces or "-0".
 func ParseInt(b []byte) (int64, bool) {
-	if n, ok := engine.ParseShortInt(b); ok { // fast path
+	if n, ok := short.ParseInt(b); ok { // fast path
 		return n, true
 	}
 	if len(b) == 0 || len(b) > 20 {
@@ -53,7 +53,7 @@ func ParseInt(b []byte) (int64, bool) {
 // ParseFloat parses a float64 as Redis does with C's strtod. It accepts decimal and hexadecimal numbers and
 // infinities, and rejects trailing bytes, NaN and values out of range.
 func ParseFloat(b []byte) (float64, bool) {
-	if n, ok := engine.ParseShortInt(b); ok { // fast path
+	if n, ok := short.ParseInt(b); ok { // fast path
 		return float64(n), true
 	}
 	s := unsafe.String(unsafe.SliceData(b), len(b))

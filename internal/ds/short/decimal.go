@@ -22,3 +22,29 @@ func (b *Decimal) Format(n int64) []byte {
 	}
 	return b[i:]
 }
+
+// ParseInt parses a decimal integer of at most 18 digits. It accepts only the canonical form that strconv
+// produces.
+func ParseInt(b []byte) (n int64, ok bool) {
+	digits := b
+	if len(b) > 0 && b[0] == '-' {
+		digits = b[1:]
+	}
+	if len(digits) == 0 || len(digits) > 18 {
+		return 0, false
+	}
+	if digits[0] == '0' && len(b) > 1 { // a leading zero, or "-0"
+		return 0, false
+	}
+
+	for _, c := range digits {
+		if c < '0' || c > '9' {
+			return 0, false
+		}
+		n = n*10 + int64(c-'0')
+	}
+	if len(digits) < len(b) {
+		n = -n
+	}
+	return n, true
+}

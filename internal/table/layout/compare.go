@@ -144,8 +144,7 @@ func (l *Layout) compareField(d *Description, path, kinds string) (_ Problem, fo
 
 // missingField returns the problem of a stored field that the struct n lacks.
 func (l *Layout) missingField(d *Description, n *typeinfo.Type, path string) (_ Problem, found bool) {
-	all := steps(path)
-	name := unescape(all[len(all)-1])
+	name := lastName(path)
 
 	// A program may add the tag json:"-" only to hide a field from its clients.
 	if l.codec == codecMsgpack && n.Excludes(name) {

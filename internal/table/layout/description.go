@@ -261,41 +261,37 @@ func (l *Layout) renamedField(d *Description, n *typeinfo.Type, name []byte) *ty
 		if outer != n || missing != "" || d.Aliases[path] != escape(string(name)) {
 			continue
 		}
-		if f := n.Find(unescape(path[dot+1:])); f != nil {
+		if f := n.Find(lastName(path)); f != nil {
 			return f
 		}
 	}
 	return nil
 }
 
-// WithLaterNames returns a layout that also has the names which later releases have given the fields of l, or nil if
-// there are none. After a rollback, its method Rename lets the type read the records of those releases. It runs no
-// user code.
+// WithLaterNames returns a layout that has, as aliases, the names which later releases have given the fields of l, or
+// nil if there are none. After a rollback, it lets the type read the records of those releases.
 func (l *Layout) WithLaterNames(d *Description) *Layout {
 	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack || l.presumed {
 		return nil
 	}
-	later := build(l.typ, l.codec)
-	found := false
+	return l.later.Get(fmt.Sprint(d.Aliases), func(string) (found *Layout) {
+		later := build(l.typ, l.codec)
 
-	// A field can be renamed twice, or within a renamed struct, so one name may lead to another.
-	for again := true; again; {
-		again = false
-		for path, alias := range d.Aliases {
-			outer, name, _ := later.resolve(path)
-			if outer == nil || outer.Names == nil || name != path {
-				continue
-			}
-			last := steps(path)[len(steps(path))-1]
-			if f := outer.Names[string(unescape(alias))]; f != nil && !outer.Excludes(unescape(last)) {
-				outer.Names[string(unescape(last))] = f
-				again = true
-				found = true
+		// A field can be renamed twice, or within a renamed struct, so one name may lead to another.
+		for again := true; again; {
+			again = false
+			for path, alias := range d.Aliases {
+				outer, missing, _ := later.resolve(path)
+				if missing == path && outer.AddAlias(string(unescape(alias)), lastName(path)) {
+					again = true
+					found = later
+				}
 			}
 		}
-	}
-	if !found {
-		return nil
-	}
-	return later
+		later.flatten()
+		return found
+	})
 }
+
+// lastName returns the name of the field at path.
+func lastName(path string) []byte { return unescape(path[strings.LastIndexByte(path, '.')+1:]) }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/marshal"
@@ -52,22 +51,21 @@ type Layout struct {
 	kinds   map[string]string // by path; see Description.Fields
 	aliases map[string]string // see Description.Aliases
 	notes   map[string]string // see Description.Notes
+
+	later typeinfo.Cache[string, *Layout] // the results of WithLaterNames, by the text of the aliases
 }
 
 type cacheKey struct{ record, codec reflect.Type }
 
-var cache sync.Map // cacheKey to *Layout
+var cache typeinfo.Cache[cacheKey, *Layout]
 
 // For returns the layout of the type record under a codec of the given type, which is nil for the default encoding.
 func For(record, codec reflect.Type) *Layout {
-	key := cacheKey{record, codec}
-	if l, ok := cache.Load(key); ok {
-		return l.(*Layout)
-	}
-	l := build(record, codecName(record, codec))
-	cache.Store(key, l)
-	return l
+	return cache.Get(cacheKey{record, codec}, func(cacheKey) *Layout { return build(record, codecName(record, codec)) })
 }
+
+// Root returns the description of the record type.
+func (l *Layout) Root() *typeinfo.Type { return l.root }
 
 // IsMsgpack reports whether the records are in MessagePack.
 func (l *Layout) IsMsgpack() bool { return l.codec == codecMsgpack }
@@ -215,8 +213,7 @@ func (l *Layout) AcceptedFields(paths []string) (fields map[msgpack.FieldName]bo
 		if fields == nil {
 			fields = map[msgpack.FieldName]bool{}
 		}
-		all := steps(missing)
-		fields[msgpack.FieldName{Struct: outer.Go, Name: string(unescape(all[len(all)-1]))}] = true
+		fields[msgpack.FieldName{Struct: outer.Go, Name: string(lastName(missing))}] = true
 	}
 	return fields
 }

@@ -298,7 +298,6 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, stored []byte) {
 		for l, codec := range codecs {
 			unknown := l.Unknown(stored)
-			l.Rename(stored)
 			checker := (*layout.Description)(nil).Add(l, nil).Checker()
 			mismatches := checker.Mismatches(stored)
 			for _, other := range [][]byte{packed, indented} {

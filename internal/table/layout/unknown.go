@@ -105,33 +105,3 @@ func child(t *typeinfo.Type, name []byte) *typeinfo.Type {
 	}
 	return nil
 }
-
-// Rename returns record with the names that l writes in the place of their aliases. See [Layout.WithLaterNames].
-func (l *Layout) Rename(record []byte) []byte {
-	if !isOneValue(l.codec, record) {
-		return record
-	}
-	return l.rename(l.root, record, 0)
-}
-
-func (l *Layout) rename(t *typeinfo.Type, value []byte, depth int) []byte {
-	if t == nil || !mayHaveStruct(t) {
-		return value
-	}
-	c := l.open(t, value, depth)
-	entries := slices.Collect(c.entries)
-	if entries == nil {
-		return value
-	}
-	for i, e := range entries {
-		entries[i].value = l.rename(child(t, e.name), e.value, depth+1)
-
-		// A record has both names if a process that did not know of the alias has updated it.
-		f := t.Find(e.name)
-		isWritten := func(other entry) bool { return string(other.name) == f.Written }
-		if f != nil && !isWritten(e) && !slices.ContainsFunc(entries, isWritten) {
-			entries[i].key = msgpack.AppendString(nil, f.Written)
-		}
-	}
-	return c.join(entries)
-}
