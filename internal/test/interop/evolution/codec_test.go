@@ -68,13 +68,9 @@ func encode(t *testing.T, v reflect.Value) []byte {
 func TestCodec(t *testing.T) {
 	g := &generator{Rand: testenv.Rand(t, 0)}
 	outcomes := map[[2]bool]int{}
-	for i := range testenv.Long(40000, testenv.Short(600, 200)) {
-		g.fields = 0
-		versions := []reflect.Type{g.root(i)}
-		for range 2 {
-			versions = append(versions, g.change(versions[len(versions)-1], change(g.IntN(int(changes)))))
-		}
-		for range 6 {
+	for i := range testenv.Long(10000, testenv.Short(600, 200)) {
+		versions := g.versions(i)
+		for range testenv.Long(12, 6) {
 			stored := g.value(pick(g, versions...))
 			if name := lostField(stored.Type()); name != "" {
 				checkRefused(t, stored, name)
@@ -88,6 +84,16 @@ func TestCodec(t *testing.T) {
 		}
 	}
 	require.Len(t, outcomes, 3, "expected reads that must succeed, may fail and must fail")
+}
+
+// versions draws the root type with the index i, and two successive changes of it.
+func (g *generator) versions(i int) []reflect.Type {
+	g.fields = 0
+	versions := []reflect.Type{g.root(i)}
+	for range 2 {
+		versions = append(versions, g.change(versions[len(versions)-1], change(g.IntN(int(changes)))))
+	}
+	return versions
 }
 
 func checkRefused(t *testing.T, v reflect.Value, name string) {

@@ -1,11 +1,16 @@
-// Package evolution tests that a value which one struct type has stored is never misread by another.
+// Package evolution tests that a value which one struct type has stored is never misread by another, and that a change
+// which the documentation calls safe never fails.
 //
-// It draws a type, changes it as a later release of a program would, and compares each call with a model of the
-// documented rules (model_test.go). The codec is tested with thousands of types that are built at run time. Handles,
-// queues and tables are generic, so they are tested with the few drawn types in pool_test.go.
+// It draws a type, changes it as a later release of a program would, and compares each call with two oracles. The first
+// predicts the right value or an error for any change (model_test.go, and model_text_test.go for JSON and text). The
+// second permits no error, and covers only the safe changes (safe_test.go).
+//
+// The encodings are tested with thousands of types that are built at run time. Handles, queues and tables are generic,
+// so they are tested with the few drawn types in pool_test.go.
 package evolution
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -13,6 +18,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 )
 
 // A label has text methods, and no exported fields.
@@ -27,6 +33,8 @@ func (l *label) UnmarshalText(b []byte) error {
 
 var (
 	stringType = reflect.TypeFor[string]()
+	boolType   = reflect.TypeFor[bool]()
+	bytesType  = reflect.TypeFor[[]byte]()
 	timeType   = reflect.TypeFor[time.Time]()
 	labelType  = reflect.TypeFor[label]()
 	lockType   = reflect.TypeFor[sync.Mutex]()
@@ -50,6 +58,8 @@ type generator struct {
 	*rand.Rand
 	fields int  // the number of fields so far
 	flat   bool // new fields have one of flatTypes
+
+	fitsJSON bool // values have neither infinities nor invalid UTF-8
 }
 
 func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
@@ -96,13 +106,27 @@ func unexported(name string, t reflect.Type) reflect.StructField {
 
 func (g *generator) field(depth int) reflect.StructField {
 	if g.flat || depth == 0 || !g.oneIn(5) {
-		return tagged(reflect.StructField{Name: g.name("F"), Type: g.fieldType(depth)}, tag{omitEmpty: g.oneIn(4)})
+		return g.fieldOf(g.fieldType(depth), tag{omitEmpty: g.oneIn(4)})
 	}
 	t := g.structure(1+g.IntN(3), depth-1)
 	if g.oneIn(2) {
 		t = reflect.PointerTo(t)
 	}
 	return reflect.StructField{Name: g.name("E"), Type: t, Anonymous: true}
+}
+
+// fieldOf returns a new field. Some have a name in their tags, and some have a letter whose case can change.
+func (g *generator) fieldOf(t reflect.Type, options tag) reflect.StructField {
+	f := reflect.StructField{Name: g.name(pick(g, "F", "Id")), Type: t}
+	if g.oneIn(6) {
+		options.name = "tag" + serialOf(f.Name)
+	}
+	return tagged(f, options)
+}
+
+// serialOf returns the number in the name of a field, which identifies the field in all versions of its struct.
+func serialOf(name string) string {
+	return strings.TrimFunc(name, func(r rune) bool { return !unicode.IsDigit(r) })
 }
 
 func (g *generator) fieldType(depth int) reflect.Type {
@@ -129,33 +153,62 @@ func pointerTo(t reflect.Type) reflect.Type {
 	return reflect.PointerTo(t)
 }
 
-// A tag is the msgpack tag of a field.
+// A tag has the options of a field. Its msgpack, json and redis tags agree, but only the first can have an alias.
 type tag struct {
 	excluded, omitEmpty bool
-	alias               string
+	name, alias         string
+	partial             bool // reside:"exported"
 }
 
 func tagOf(f reflect.StructField) tag {
 	text := f.Tag.Get("msgpack")
-	_, alias, _ := strings.Cut(text, "alias:")
-	return tag{strings.HasPrefix(text, "-"), strings.Contains(text, "omitempty"), alias}
+	t := tag{omitEmpty: strings.Contains(text, "omitempty"), partial: f.Tag.Get("reside") == "exported"}
+	_, t.alias, _ = strings.Cut(text, "alias:")
+	t.name, _, _ = strings.Cut(text, ",")
+	if t.name == "-" {
+		t.name = ""
+		t.excluded = true
+	}
+	return t
 }
 
 func tagged(f reflect.StructField, t tag) reflect.StructField {
-	text := ""
+	common := t.name
+	inHash := cmp.Or(t.name, f.Name)
 	if t.excluded {
-		text = "-"
+		common = "-"
+		inHash = "-"
+	} else if t.omitEmpty {
+		common += ",omitempty"
+		inHash += ",omitempty"
 	}
-	if t.omitEmpty {
-		text += ",omitempty"
+
+	var tags []string
+	addTag := func(key, text string) {
+		if text != "" {
+			tags = append(tags, fmt.Sprintf("%s:%q", key, text))
+		}
 	}
 	if t.alias != "" {
-		text += ",alias:" + t.alias
+		addTag("msgpack", common+",alias:"+t.alias)
+	} else {
+		addTag("msgpack", common)
 	}
-	f.Tag = ""
-	if text != "" {
-		f.Tag = reflect.StructTag(fmt.Sprintf("msgpack:%q", text))
+	addTag("json", common)
+	if isHashField(f.Type) {
+		addTag("redis", inHash)
 	}
+	if t.partial {
+		addTag("reside", "exported")
+	}
+	f.Tag = reflect.StructTag(strings.Join(tags, " "))
+	return f
+}
+
+// removedField returns the blank field that names a removed one.
+func removedField(name string) reflect.StructField {
+	f := unexported("_", reflect.TypeFor[struct{}]())
+	f.Tag = reflect.StructTag(fmt.Sprintf(`msgpack:"-,alias:%s"`, name))
 	return f
 }
 
@@ -173,8 +226,30 @@ const (
 	reorder
 	exclude
 	toggleOmitEmpty
-	changes // their number
+	respell      // rename a field so that its names differ only in case or underscores
+	replaceKind  // remove a string and add a bool, or the reverse
+	replaceNamed // remove a field, name it in a blank one, and add another
+	renameInGo   // rename a field, but keep its stored name
+	widen
+	makePointer
+	addPartial // add an unexported field within a field that has the tag reside:"exported"
+	changes    // their number
 )
+
+// suits reports whether the change c is meant for fields like f.
+func (c change) suits(f reflect.StructField) bool {
+	switch c {
+	case respell:
+		return tagOf(f).omitEmpty
+	case replaceKind:
+		return f.Type == stringType || f.Type == boolType
+	case widen:
+		return len(widerTypes(innermost(f.Type))) > 0
+	case addPartial:
+		return isStruct(innermost(f.Type))
+	}
+	return true
+}
 
 // change applies c to the struct that t is or contains, or to a struct within that.
 func (g *generator) change(t reflect.Type, c change) reflect.Type {
@@ -201,32 +276,68 @@ func (g *generator) change(t reflect.Type, c change) reflect.Type {
 	if len(stored) == 1 && (c == remove || c == exclude) {
 		c = add
 	}
+	suitable := slices.DeleteFunc(slices.Clone(stored), func(i int) bool { return !c.suits(fields[i]) })
+	if len(suitable) > 0 {
+		stored = suitable
+	}
 	return reflect.StructOf(g.changeField(fields, pick(g, stored...), c))
 }
 
 func (g *generator) changeField(fields []reflect.StructField, i int, c change) []reflect.StructField {
 	f := fields[i]
 	t := tagOf(f)
+	storedName := cmp.Or(t.name, f.Name)
+	setStoredName := func(name string) {
+		if t.name != "" {
+			t.name = name
+		} else {
+			f.Name = name
+		}
+	}
 	switch c {
 	case add:
 		return g.insert(fields, g.field(1))
 	case addOptional:
-		return g.insert(fields, tagged(reflect.StructField{Name: g.name("F"), Type: g.fieldType(1)}, tag{omitEmpty: true}))
+		return g.insert(fields, g.fieldOf(g.fieldType(1), tag{omitEmpty: true}))
 	case addUnexported:
 		return g.insert(fields, unexported(g.name("f"), stringType))
 	case remove:
 		return slices.Delete(fields, i, i+1)
 	case reorder:
 		return g.insert(slices.Delete(fields, i, i+1), f)
+	case replaceKind:
+		added := boolType
+		if f.Type == boolType {
+			added = stringType
+		}
+		return g.insert(slices.Delete(fields, i, i+1), g.fieldOf(added, tag{}))
+	case replaceNamed:
+		fields[i] = removedField(storedName)
+		return g.insert(fields, g.field(1))
 	case renameWithAlias:
-		t.alias = f.Name
-		f.Name += renamedSuffix
+		t.alias = storedName
+		setStoredName(storedName + renamedSuffix)
 	case rename:
+		setStoredName(storedName + renamedSuffix)
+	case respell:
+		setStoredName(g.respell(storedName))
+	case renameInGo:
+		t.name = storedName
 		f.Name += renamedSuffix
 	case retype:
 		f.Type = g.retype(f.Type)
+	case widen:
+		f.Type = g.widen(f.Type)
+	case makePointer:
+		f.Type = pointerTo(f.Type)
+	case addPartial:
+		if !c.suits(f) {
+			return g.insert(fields, g.partialField())
+		}
+		f.Type = g.change(f.Type, addUnexported)
+		t.partial = true
 	case exclude:
-		t.excluded = true
+		t = tag{excluded: true, alias: cmp.Or(t.name, t.alias)}
 	default:
 		t.omitEmpty = !t.omitEmpty
 	}
@@ -236,6 +347,51 @@ func (g *generator) changeField(fields []reflect.StructField, i int, c change) [
 
 // renamedSuffix is appended to the name of a field that is renamed.
 const renamedSuffix = "R"
+
+// respell returns name with an underscore after its first letter, or with the other letters in upper case.
+func (g *generator) respell(name string) string {
+	if upper := name[:1] + strings.ToUpper(name[1:]); upper != name && g.oneIn(2) {
+		return upper
+	}
+	return name[:1] + "_" + name[1:]
+}
+
+// partialField draws a field whose struct has an unexported field. A flat type gets an ordinary field instead.
+func (g *generator) partialField() reflect.StructField {
+	if g.flat {
+		return g.field(0)
+	}
+	t := g.change(g.structure(1+g.IntN(3), 1), addUnexported)
+	return g.fieldOf(pick(g, t, pointerTo(t), reflect.SliceOf(t)), tag{partial: true})
+}
+
+// widen returns t with a wider type for its numbers, if there is one.
+func (g *generator) widen(t reflect.Type) reflect.Type {
+	if hasElem(t) {
+		return withElem(t, g.widen(t.Elem()))
+	}
+	if wider := widerTypes(t); len(wider) > 0 {
+		return pick(g, wider...)
+	}
+	return t
+}
+
+// widerTypes returns the other types of numbers that hold every value of t.
+func widerTypes(t reflect.Type) (wider []reflect.Type) {
+	from := reflect.Zero(t)
+	for _, other := range flatTypes {
+		to := reflect.Zero(other)
+		if numberOf(from) == nil || numberOf(to) == nil || other.Bits() <= t.Bits() {
+			continue
+		}
+		losesSign := from.CanInt() && to.CanUint()
+		losesFraction := from.CanFloat() && !to.CanFloat()
+		if !losesSign && !losesFraction {
+			wider = append(wider, other)
+		}
+	}
+	return wider
+}
 
 func (g *generator) retype(t reflect.Type) reflect.Type {
 	switch {

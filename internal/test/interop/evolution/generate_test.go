@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,7 +36,7 @@ type version struct {
 	decodeMember func(b []byte) error
 	handles      map[string]any // the constructors, by the names of collections
 	queue        func(s *store.Store, name string) any
-	table        func(ctx context.Context, s *store.Store, name string) (any, error)
+	table        func(ctx context.Context, s *store.Store, name, accept string) (any, error)
 }
 
 func versionOf[T any]() version {
@@ -52,11 +53,24 @@ func versionOf[T any]() version {
 			"Geo": types.NewGeo[T], "HashFields": types.NewHash[T, int], "HashValues": types.NewHash[int, T],
 			"Stream": types.NewStream[T], "Topic": types.NewTopic[T],
 			"BloomFilter": types.NewBloomFilter[T], "HyperLogLog": types.NewHyperLogLog[T],
+			"Document": types.NewDocument[T], "Struct": types.NewStruct[T],
+			"JSONString": withCodec(types.NewStringCodec[T], types.JSON[T]{}),
+			"TextString": withCodec(types.NewStringCodec[T], types.Text[T]{}),
+			"JSONStream": withCodec(types.NewStreamCodec[T], types.JSON[T]{}),
+			"TextStream": withCodec(types.NewStreamCodec[T], types.Text[T]{}),
 		},
 		queue: func(s *store.Store, name string) any { return queue.New[T](s, name, queue.Options{}) },
-		table: func(ctx context.Context, s *store.Store, name string) (any, error) {
-			return table.Open[int, T](ctx, s, name)
+		table: func(ctx context.Context, s *store.Store, name, accept string) (any, error) {
+			return table.OpenWith[int](ctx, s, name, table.Options[T]{Accept: accept})
 		},
+	}
+}
+
+// withCodec returns a constructor that passes codec to the given one.
+func withCodec(constructor, codec any) func(db store.DB, key string) any {
+	return func(db store.DB, key string) any {
+		args := []reflect.Value{reflect.ValueOf(db), reflect.ValueOf(key), reflect.ValueOf(codec)}
+		return reflect.ValueOf(constructor).Call(args)[0].Interface()
 	}
 }
 
@@ -73,7 +87,8 @@ func pairs() iter.Seq2[version, version] {
 	}
 }
 
-// drawPool returns the source of a pool of types. Each has three later versions, which differ from it by one change.
+// drawPool returns the source of a pool of types. Each has three later versions, which differ from it by one change,
+// and a fourth that results from all the safe changes.
 func drawPool(t *testing.T, g *generator, next change) []byte {
 	var body strings.Builder
 	for i := range 4 {
@@ -83,6 +98,7 @@ func drawPool(t *testing.T, g *generator, next change) []byte {
 			body.WriteString(versionSource(g.nextVersion(root, next)))
 			next = (next + 1) % changes
 		}
+		body.WriteString(versionSource(g.safeVersion(root)))
 		body.WriteString("},\n")
 	}
 
@@ -107,6 +123,25 @@ func (g *generator) nextVersion(t reflect.Type, c change) (changed reflect.Type)
 		}
 	}
 	return changed
+}
+
+// safeVersion applies each of safeChanges to t, if it finds a way in which the chain stays safe.
+func (g *generator) safeVersion(t reflect.Type) reflect.Type {
+	layouts := []layout{asMap, asEntry}
+	if g.flat {
+		layouts = append(layouts, asHash, asDocument)
+	}
+	latest := t
+	for _, i := range g.Perm(len(safeChanges)) {
+		for range 20 {
+			changed := g.change(latest, safeChanges[i])
+			if changed != latest && !slices.ContainsFunc(layouts, func(l layout) bool { return !isSafe(t, changed, l) }) {
+				latest = changed
+				break
+			}
+		}
+	}
+	return latest
 }
 
 // versionSource returns an expression of the type version. It is a function, so that the embedded types of all versions
@@ -172,7 +207,7 @@ func TestOtherPools(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(overlay, b, 0o644))
 
-		args := testenv.GoArgs("test", "-overlay", overlay, "-vet=off", "-skip", "TestOtherPools|TestCodec", ".")
+		args := testenv.GoArgs("test", "-overlay", overlay, "-vet=off", "-skip", "TestOtherPools|TestCodec|AtRunTime", ".")
 		cmd := exec.CommandContext(t.Context(), "go", args...)
 		cmd.Env = append(os.Environ(), "RESIDE_LONG=0", fmt.Sprint("RESIDE_SEED=", g.Uint32()|1))
 		out, err := cmd.CombinedOutput()

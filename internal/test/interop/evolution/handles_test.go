@@ -111,10 +111,11 @@ var collections = []collection{{
 // A deployment is a store on which calls run directly, or each in a transaction.
 type deployment struct {
 	*generator
-	store *store.Store
-	inTx  bool
-	share int // it makes one in so many calls
-	keys  int // the number of keys so far
+	store   *store.Store
+	inTx    bool
+	hasJSON bool // Redis 7 has no JSON documents
+	share   int  // it makes one in so many calls
+	keys    int  // the number of keys so far
 }
 
 // eachDeployment runs test in the process and on a server, with and without transactions.
@@ -126,7 +127,8 @@ func eachDeployment(t *testing.T, test func(t *testing.T, d *deployment)) {
 			b := backends[i](t)
 			d := &deployment{generator: &generator{Rand: testenv.Rand(t, 3+i)}, store: b.Open(t)}
 			d.inTx = strings.HasSuffix(name, "transaction")
-			d.share = testenv.Long(1, testenv.Short(3, 8))
+			d.hasJSON = len(b.Addrs) == 0
+			d.share = testenv.Long(1, testenv.Short(4, 11))
 			if len(b.Addrs) > 0 { // a round trip costs more than the rest of a trial
 				d.share *= 2
 			}

@@ -1,6 +1,7 @@
 package evolution
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,7 +16,26 @@ const (
 	asMap    layout = iota // a MessagePack map, with the fields of embedded structs inlined
 	asEntry                // a stream entry, in which an embedded struct is one field, and scalars are text
 	asRecord               // a map in a table, whose schema also has the aliases of the writer
+
+	asDocument  // a Document
+	asHash      // a Struct
+	asJSON      // a String with the codec JSON
+	asText      // a String with the codec Text, which stores a struct as JSON
+	asJSONEntry // a stream entry with the codec JSON, which has the whole value in one field
+	asTextEntry // a stream entry with the codec Text, in which embedded structs are inlined
 )
+
+// handle returns the name of the constructor in a version whose handles store values in this way.
+func (l layout) handle() string {
+	return [...]string{
+		asMap: "String", asEntry: "Stream", asRecord: "Table", asDocument: "Document", asHash: "Struct",
+		asJSON: "JSONString", asText: "TextString", asJSONEntry: "JSONStream", asTextEntry: "TextStream",
+	}[l]
+}
+
+func (l layout) isJSON() bool {
+	return l == asDocument || l == asJSON || l == asText || l == asJSONEntry
+}
 
 // A prediction is the outcome of reading a stored value with some type.
 type prediction struct {
@@ -43,21 +63,26 @@ func (p *prediction) fail() {
 	p.mustFail = true
 }
 
-// A field is a field of a struct, or of a struct that is inlined in it.
+// A field is a field of a struct, or of a struct that is inlined in it. Its Name is the stored one.
 type field struct {
 	reflect.StructField
 	tag
 	inPointer bool // it is in an embedded pointer
 }
 
-// flatten returns the exported fields of t. Their indexes start at t.
+// flatten returns the exported fields of t, and those that name a removed one. Their indexes start at t.
 func flatten(t reflect.Type, l layout) (fields []field) {
 	for _, f := range fieldsOf(t) {
-		if !f.IsExported() {
+		if !f.IsExported() && f.Name != "_" {
 			continue
 		}
 		if !f.Anonymous || l == asEntry {
-			fields = append(fields, field{StructField: f, tag: tagOf(f)})
+			options := tagOf(f)
+			f.Name = cmp.Or(options.name, f.Name)
+			if l.isJSON() || l == asHash {
+				options.alias = ""
+			}
+			fields = append(fields, field{StructField: f, tag: options})
 			continue
 		}
 		for _, inner := range flatten(innermost(f.Type), l) {
@@ -72,8 +97,11 @@ func flatten(t reflect.Type, l layout) (fields []field) {
 func (f field) knows(name string) bool { return f.Name == name || f.alias == name }
 
 // was reports whether name is that of f in another version of its struct.
-func (f field) was(name string) bool {
-	return strings.TrimRight(f.Name, renamedSuffix) == strings.TrimRight(name, renamedSuffix)
+func (f field) was(name string) bool { return serialOf(f.Name) == serialOf(name) }
+
+// resembles reports whether name differs from that of f only in case and underscores.
+func (f field) resembles(name string) bool {
+	return strings.EqualFold(strings.ReplaceAll(f.Name, "_", ""), strings.ReplaceAll(name, "_", ""))
 }
 
 // in returns the field of the struct v. It allocates embedded pointers.
@@ -90,14 +118,20 @@ func (f field) in(v reflect.Value) reflect.Value {
 // written returns the fields of the struct v that are stored, by name.
 func written(v reflect.Value, l layout) map[string]reflect.Value {
 	values := map[string]reflect.Value{}
+	var omitted []field
 	for _, f := range flatten(v.Type(), l) {
 		value, err := v.FieldByIndexErr(f.Index)
-		if err != nil || f.excluded {
+		if err != nil || f.excluded || lacksText(value, l) {
 			continue
 		}
-		if !f.omitEmpty || !isOmitted(value, l) {
-			values[f.Name] = value
+		if f.omitEmpty && isOmitted(value, l) {
+			omitted = append(omitted, f)
+			continue
 		}
+		values[f.Name] = value
+	}
+	if l == asHash && len(values) == 0 && len(omitted) > 0 { // a hash cannot be empty
+		values[omitted[0].Name] = omitted[0].in(v)
 	}
 	return values
 }
@@ -105,8 +139,10 @@ func written(v reflect.Value, l layout) map[string]reflect.Value {
 // isOmitted reports whether the tag omitempty omits v.
 func isOmitted(v reflect.Value, l layout) bool {
 	switch k := v.Kind(); {
-	case l == asEntry:
+	case l == asEntry, l == asTextEntry:
 		return v.IsZero()
+	case l.isJSON() && k == reflect.Struct:
+		return false
 	case isStruct(v.Type()):
 		return len(written(v, l)) == 0
 	case k == reflect.Slice, k == reflect.Map, k == reflect.Array:
@@ -162,11 +198,13 @@ func (p *prediction) readStruct(from, to reflect.Value, l layout) {
 
 	for _, f := range fields {
 		isAbsent := !stored[f.Name].IsValid() && !stored[f.alias].IsValid()
-		if !isAbsent || f.excluded || f.omitEmpty {
+		if !isAbsent || f.excluded {
 			continue
 		}
 		for _, name := range unknown {
-			p.skipField(name, stored[name], f, l)
+			if !f.omitEmpty || f.resembles(name) {
+				p.skipField(name, stored[name], f, l)
+			}
 		}
 	}
 }
@@ -184,20 +222,7 @@ func restoreNames(stored map[string]reflect.Value, writer, reader []field) {
 
 // skipField predicts the effect of a stored field that the type lacks, beside one of its fields that is absent.
 func (p *prediction) skipField(name string, value reflect.Value, absent field, l layout) {
-	from := reflect.Indirect(value)
-	for from.Kind() == reflect.Interface || from.Kind() == reflect.Pointer {
-		from = from.Elem()
-	}
-	to := absent.Type
-	for to.Kind() == reflect.Pointer {
-		to = to.Elem()
-	}
-	if l == asEntry && to.Kind() == reflect.Bool && from.Kind() != reflect.Bool { // any other value may be text
-		p.mayFail = true
-		return
-	}
-	kinds := []reflect.Kind{from.Kind(), to.Kind()}
-	if l != asEntry && slices.Contains(kinds, reflect.Bool) && slices.Contains(kinds, reflect.String) {
+	if !absent.resembles(name) && isOtherKind(value, absent.Type, l) {
 		return
 	}
 
@@ -209,6 +234,9 @@ func (p *prediction) skipField(name string, value reflect.Value, absent field, l
 	if absent.inPointer { // the type omits the field if the pointer is nil
 		return
 	}
+	if !absent.resembles(name) && mayBeOtherKind(value, absent.Type, l) {
+		return
+	}
 	if !isBlank(value) {
 		p.fail()
 	}
@@ -217,6 +245,41 @@ func (p *prediction) skipField(name string, value reflect.Value, absent field, l
 	if absent.was(name) && value.Type() == absent.Type && !isEmpty(value) {
 		p.fail()
 	}
+}
+
+// isOtherKind reports whether one of value and t is a string and the other a bool, and the stored bytes show that. In a
+// stream entry, a bool is text too.
+func isOtherKind(value reflect.Value, t reflect.Type, l layout) bool {
+	if value.Type() == stringType && t == boolType {
+		return l != asEntry || !isTrue(value.String())
+	}
+	return value.Type() == boolType && t == stringType && l != asEntry
+}
+
+// isTrue reports whether text is that of a true bool in a stream entry.
+func isTrue(text string) bool { return text == "1" || text == "true" }
+
+// mayBeOtherKind is like isOtherKind for other types that may have the bytes of a string or a bool.
+func mayBeOtherKind(value reflect.Value, t reflect.Type, l layout) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if l == asEntry { // any bytes are a string
+		return t == boolType && value.Type() != boolType
+	}
+	value = indirect(value)
+	if t == boolType {
+		return value.Kind() == reflect.String || value.Type() == labelType
+	}
+	return t == stringType && value.Kind() == reflect.Bool
+}
+
+// indirect follows the pointers and interfaces that are not nil.
+func indirect(v reflect.Value) reflect.Value {
+	for (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface) && !v.IsNil() {
+		v = v.Elem()
+	}
+	return v
 }
 
 // isEmpty reports whether all that is stored of v is zero or has no elements.
@@ -253,7 +316,7 @@ func (p *prediction) readField(from, to reflect.Value, l layout) {
 
 // isText reports whether a field of a stream entry is stored in another format than MessagePack if it has the type t.
 func isText(t reflect.Type) bool {
-	return slices.Contains(flatTypes, t) || t == reflect.TypeFor[[]byte]()
+	return slices.Contains(flatTypes, t) || t == bytesType
 }
 
 // read sets the zero value to to from. A read may fail if the types differ, and must if to cannot hold the value.
@@ -276,6 +339,9 @@ func (p *prediction) read(from, to reflect.Value) {
 		p.readStruct(from, to, asMap)
 	case k == reflect.Slice && isStruct(t):
 		p.unspecified = true
+	case t == anyType && from.Type() == labelType: // its text is stored as bytes
+		b, _ := bytesOf(from)
+		to.Set(reflect.ValueOf(b))
 	case t == anyType, from.Type() == t && !isStruct(innermost(t)):
 		to.Set(from)
 	case !p.convert(from, to) && !isEmpty(from):
@@ -347,10 +413,10 @@ func lostField(t reflect.Type) string {
 		return ""
 	}
 	for _, f := range fieldsOf(t) {
-		if !f.IsExported() && f.Type != lockType {
+		if !f.IsExported() && f.Type != lockType && f.Name != "_" {
 			return f.Name
 		}
-		if name := lostField(f.Type); name != "" && isStored(f) {
+		if name := lostField(f.Type); name != "" && isStored(f) && !tagOf(f).partial {
 			return name
 		}
 	}

@@ -11,401 +11,666 @@ var pool = [][]version{
 	{
 		func() version {
 			type T struct {
-				F1 uint   `msgpack:",omitempty"`
-				F2 uint32 `msgpack:",omitempty"`
-				F3 string
-				F4 int16
-				F5 bool
+				F1  uint   `msgpack:",omitempty" json:",omitempty" redis:"F1,omitempty"`
+				F2  string `msgpack:"tag2" json:"tag2" redis:"tag2"`
+				F3  bool   `redis:"F3"`
+				Id4 string `redis:"Id4"`
+				F5  int32  `msgpack:"tag5" json:"tag5" redis:"tag5"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
 			type T struct {
-				F1  uint   `msgpack:",omitempty"`
-				F2  uint32 `msgpack:",omitempty"`
-				F3  string
-				F4  int16
-				F5R bool
+				F1  uint   `msgpack:",omitempty" json:",omitempty" redis:"F1,omitempty"`
+				F2  string `msgpack:"tag2" json:"tag2" redis:"tag2"`
+				F3  bool   `redis:"F3"`
+				Id4 string `redis:"Id4"`
+				F5  int32  `msgpack:"tag5R" json:"tag5R" redis:"tag5R"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
 			type T struct {
-				F6 uint8  `msgpack:",omitempty"`
-				F1 uint   `msgpack:",omitempty"`
-				F2 uint32 `msgpack:",omitempty"`
-				F3 string
-				F4 int16
-				F5 bool
+				F1  uint   `msgpack:",omitempty" json:",omitempty" redis:"F1,omitempty"`
+				F2  string `msgpack:"tag2" json:"tag2" redis:"tag2"`
+				F3  bool   `redis:"F3"`
+				Id6 int    `msgpack:"tag6,omitempty" json:"tag6,omitempty" redis:"tag6,omitempty"`
+				Id4 string `redis:"Id4"`
+				F5  int32  `msgpack:"tag5" json:"tag5" redis:"tag5"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
 			type T struct {
-				F1 uint   `msgpack:",omitempty"`
-				F2 uint32 `msgpack:",omitempty"`
-				F3 string
-				F4 int16
-				F5 int64
-			}
-			return versionOf[T]()
-		}(),
-	},
-	{
-		func() version {
-			type E14 struct {
-				F12 uint32 `msgpack:",omitempty"`
-				F13 bool   `msgpack:",omitempty"`
-			}
-			type E15 struct {
-				F11 int8
-				E14
-			}
-			type T struct {
-				F7  label
-				F8  []any `msgpack:",omitempty"`
-				F9  int   `msgpack:",omitempty"`
-				F10 [][]uint8
-				*E15
-				F16 [2]int8
+				F1  uint   `msgpack:",omitempty" json:",omitempty" redis:"F1,omitempty"`
+				F2  bool   `msgpack:"tag2" json:"tag2" redis:"tag2"`
+				F3  bool   `redis:"F3"`
+				Id4 string `redis:"Id4"`
+				F5  int32  `msgpack:"tag5" json:"tag5" redis:"tag5"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
-			type E14 struct {
-				F12 uint32 `msgpack:",omitempty"`
-				F13 bool   `msgpack:",omitempty"`
-			}
-			type E15 struct {
-				F11 int8
-				E14
-			}
 			type T struct {
-				F17 []*struct {
-					F18 float64
-					F19 int64
-				} `msgpack:",omitempty"`
-				F7  label
-				F8  []any `msgpack:",omitempty"`
-				F9  int   `msgpack:",omitempty"`
-				F10 [][]uint8
-				*E15
-				F16 [2]int8
-			}
-			return versionOf[T]()
-		}(),
-		func() version {
-			type E14 struct {
-				F12 uint32 `msgpack:",omitempty"`
-				F13 bool   `msgpack:",omitempty"`
-			}
-			type E15 struct {
-				F11 int8
-				E14
-			}
-			type T struct {
-				F7  label
-				F8  []any `msgpack:",omitempty"`
-				F9  int   `msgpack:",omitempty"`
-				F10 [][]uint8
-				*E15
-				F16R [2]int8 `msgpack:",alias:F16"`
-			}
-			return versionOf[T]()
-		}(),
-		func() version {
-			type E14 struct {
-				F12 uint32 `msgpack:",omitempty"`
-				F13 bool   `msgpack:",omitempty"`
-			}
-			type E15 struct {
-				F11 int8
-				E14
-				f20 string
-			}
-			type T struct {
-				F7  label
-				F8  []any `msgpack:",omitempty"`
-				F9  int   `msgpack:",omitempty"`
-				F10 [][]uint8
-				*E15
-				F16 [2]int8
+				F15R *int64  `msgpack:",omitempty,alias:F15" json:",omitempty" redis:"F15R,omitempty"`
+				F11  float32 `msgpack:"-" json:"-" redis:"-"`
+				_    struct {
+				} `msgpack:"-,alias:Id9"`
+				F3   bool    `redis:"F3"`
+				F1R  uint    `msgpack:"F1,omitempty" json:"F1,omitempty" redis:"F1,omitempty"`
+				F5   float64 `msgpack:"tag5" json:"tag5" redis:"tag5"`
+				Id17 bool    `redis:"Id17"`
+				Id18 uint64  `msgpack:",omitempty" json:",omitempty" redis:"Id18,omitempty"`
 			}
 			return versionOf[T]()
 		}(),
 	},
 	{
 		func() version {
+			type E23 struct {
+				Id22 int `redis:"Id22"`
+			}
+			type E28 struct {
+				Id27 int `msgpack:",omitempty" json:",omitempty" redis:"Id27,omitempty"`
+			}
+			type E29 struct {
+				E28
+			}
 			type T struct {
-				F21 float32
-				F22 float64 `msgpack:",omitempty"`
-				F23 uint
-				F24 float32 `msgpack:",omitempty"`
-				F25 uint8
-				F26 int64   `msgpack:",omitempty"`
-				F27 uint    `msgpack:",omitempty"`
-				F28 string  `msgpack:",omitempty"`
-				F29 float32 `msgpack:",omitempty"`
-				F30 int16
-				F31 float64
-				F32 uint8
-				F33 uint16
-				F34 int16
-				F35 float32
-				F36 string
+				F25 *struct {
+					F24  string `msgpack:"-" json:"-" redis:"-"`
+					Id19 []*string
+					F21  []*struct {
+						Id20 uint16 `redis:"Id20"`
+					} `msgpack:",omitempty" json:",omitempty"`
+					E23
+				}
+				Id26 *[4]uint8
+				*E29
+				F30 string `msgpack:"-" json:"-" redis:"-"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
+			type E23 struct {
+				Id22 int `redis:"Id22"`
+			}
+			type E28 struct {
+				Id27 int `msgpack:",omitempty" json:",omitempty" redis:"Id27,omitempty"`
+			}
+			type E29 struct {
+				E28
+			}
 			type T struct {
-				F21 float32
-				F22 float64 `msgpack:",omitempty"`
-				F23 uint
-				F24 float32 `msgpack:",omitempty"`
-				F25 uint8
-				F26 int64   `msgpack:",omitempty"`
-				F27 uint    `msgpack:",omitempty"`
-				F28 string  `msgpack:",omitempty"`
-				F29 float32 `msgpack:",omitempty"`
-				F30 int16
-				F31 float64
-				F33 uint16
-				F34 int16
-				F35 float32
-				F36 string
+				Id34 struct {
+					F31  bool     `redis:"F31"`
+					Id32 uint64   `redis:"Id32"`
+					Id33 [4]uint8 `msgpack:",omitempty" json:",omitempty"`
+				}
+				F25 *struct {
+					F24  string `msgpack:"-" json:"-" redis:"-"`
+					Id19 []*string
+					F21  []*struct {
+						Id20 uint16 `redis:"Id20"`
+					} `msgpack:",omitempty" json:",omitempty"`
+					E23
+				}
+				Id26 *[4]uint8
+				*E29
+				F30 string `msgpack:"-" json:"-" redis:"-"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
+			type E23 struct {
+				Id22 int `redis:"Id22"`
+			}
+			type E28 struct {
+				Id27 int `msgpack:",omitempty" json:",omitempty" redis:"Id27,omitempty"`
+			}
+			type E29 struct {
+				E28
+			}
 			type T struct {
-				F21 float32
-				F22 float64 `msgpack:",omitempty"`
-				F23 uint
-				F24 float32 `msgpack:",omitempty"`
-				F25 uint8
-				F26 int64   `msgpack:",omitempty"`
-				F27 uint    `msgpack:",omitempty"`
-				F28 string  `msgpack:",omitempty"`
-				F29 float32 `msgpack:",omitempty"`
-				F30 int16
-				F31 float64
-				F36 string
-				F32 uint8
-				F33 uint16
-				F34 int16
-				F35 float32
+				F25R *struct {
+					F24  string `msgpack:"-" json:"-" redis:"-"`
+					Id19 []*string
+					F21  []*struct {
+						Id20 uint16 `redis:"Id20"`
+					} `msgpack:",omitempty" json:",omitempty"`
+					E23
+				} `msgpack:",alias:F25"`
+				Id26 *[4]uint8
+				*E29
+				F30 string `msgpack:"-" json:"-" redis:"-"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
+			type E23 struct {
+				Id22 int `redis:"Id22"`
+			}
+			type E28 struct {
+				Id27 int `msgpack:",omitempty" json:",omitempty" redis:"Id27,omitempty"`
+			}
+			type E29 struct {
+				E28
+			}
 			type T struct {
-				F21 float32
-				F22 float64 `msgpack:",omitempty"`
-				F23 uint
-				F24 float32 `msgpack:",omitempty"`
-				F25 uint8
-				F26 int64   `msgpack:",omitempty"`
-				F27 uint    `msgpack:",omitempty"`
-				F28 string  `msgpack:"-,omitempty"`
-				F29 float32 `msgpack:",omitempty"`
-				F30 int16
-				F31 float64
-				F32 uint8
-				F33 uint16
-				F34 int16
-				F35 float32
-				F36 string
+				F25 *struct {
+					F24  string `msgpack:"-" json:"-" redis:"-"`
+					Id19 []*string
+					F21  []*struct {
+						Id20 uint16 `redis:"Id20"`
+					} `msgpack:",omitempty" json:",omitempty"`
+					E23
+				}
+				f35  string
+				Id26 *[4]uint8
+				*E29
+				F30 string `msgpack:"-" json:"-" redis:"-"`
+			}
+			return versionOf[T]()
+		}(),
+		func() version {
+			type E23 struct {
+				f41  string
+				Id22 int `redis:"Id22"`
+			}
+			type E28 struct {
+				Id40 *struct {
+					F37 int8      `redis:"F37"`
+					F39 string    `msgpack:"-" json:"-" redis:"-"`
+					F38 time.Time `msgpack:",omitempty" json:",omitempty" redis:"F38,omitempty"`
+				} `msgpack:"-" json:"-"`
+				_ struct {
+				} `msgpack:"-,alias:Id27"`
+				Id45 bool `redis:"Id45"`
+			}
+			type E29 struct {
+				E28
+			}
+			type T struct {
+				F25 *struct {
+					F24  string `msgpack:"-" json:"-" redis:"-"`
+					Id19 []*string
+					F21  *[]*struct {
+						Id20 int64 `redis:"Id20"`
+					} `msgpack:",omitempty" json:",omitempty"`
+					E23
+				} `reside:"exported"`
+				Id26RR *[4]uint8 `msgpack:"Id26R,alias:Id26" json:"Id26R"`
+				*E29
+				F30 string `msgpack:"-" json:"-" redis:"-"`
 			}
 			return versionOf[T]()
 		}(),
 	},
 	{
 		func() version {
-			type E46 struct {
-				mu45 sync.Mutex
-				F43  int
-				F44  label `msgpack:",omitempty"`
-			}
-			type E48 struct {
-				F47 uint8
-			}
-			type E69 struct {
-				F66  float64
-				F68  string `msgpack:"-"`
-				mu67 sync.Mutex
-			}
 			type T struct {
-				F37 []string
-				F38 []struct {
-					F39 []uint8
-					F40 any
-					F41 uint8
-				}
-				F42 uint16
-				E46
-				*E48
-				F49 *struct {
-					F50 time.Time
-					F51 uint8
-					F52 int64
-				}
-				F53 string
-				F54 any
-				F55 []float32
-				F56 string
-				F57 [2]string     `msgpack:",omitempty"`
-				F58 map[int]int64 `msgpack:",omitempty"`
-				F59 map[string]struct {
-					F62  string `msgpack:"-"`
-					mu61 sync.Mutex
-					F60  string
-				}
-				F63 []*float64
-				F64 *int8  `msgpack:",omitempty"`
-				F65 [2]int `msgpack:",omitempty"`
-				E69
+				F46  int32   `msgpack:",omitempty" json:",omitempty" redis:"F46,omitempty"`
+				Id47 uint8   `msgpack:"tag47,omitempty" json:"tag47,omitempty" redis:"tag47,omitempty"`
+				Id48 int8    `msgpack:"tag48" json:"tag48" redis:"tag48"`
+				F49  int8    `redis:"F49"`
+				F50  uint16  `msgpack:",omitempty" json:",omitempty" redis:"F50,omitempty"`
+				F51  float64 `redis:"F51"`
+				F52  uint64  `redis:"F52"`
+				Id53 uint    `msgpack:",omitempty" json:",omitempty" redis:"Id53,omitempty"`
+				Id54 uint64  `redis:"Id54"`
+				Id55 string  `redis:"Id55"`
+				F56  uint8   `redis:"F56"`
+				Id57 int16   `msgpack:",omitempty" json:",omitempty" redis:"Id57,omitempty"`
+				Id58 uint16  `redis:"Id58"`
+				Id59 int64   `redis:"Id59"`
+				Id60 int     `msgpack:"tag60" json:"tag60" redis:"tag60"`
+				F61  float64 `redis:"F61"`
+				F62  string  `redis:"F62"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
-			type E46 struct {
-				mu45 sync.Mutex
-				F43  int
-				F44  label `msgpack:",omitempty"`
-			}
-			type E48 struct {
-				F47 uint8
-			}
-			type E69 struct {
-				F66  float64 `msgpack:",omitempty"`
-				F68  string  `msgpack:"-"`
-				mu67 sync.Mutex
-			}
 			type T struct {
-				F37 []string
-				F38 []struct {
-					F39 []uint8
-					F40 any
-					F41 uint8
-				}
-				F42 uint16
-				E46
-				*E48
-				F49 *struct {
-					F50 time.Time
-					F51 uint8
-					F52 int64
-				}
-				F53 string
-				F54 any
-				F55 []float32
-				F56 string
-				F57 [2]string     `msgpack:",omitempty"`
-				F58 map[int]int64 `msgpack:",omitempty"`
-				F59 map[string]struct {
-					F62  string `msgpack:"-"`
-					mu61 sync.Mutex
-					F60  string
-				}
-				F63 []*float64
-				F64 *int8  `msgpack:",omitempty"`
-				F65 [2]int `msgpack:",omitempty"`
-				E69
+				F46  int32   `msgpack:",omitempty" json:",omitempty" redis:"F46,omitempty"`
+				Id47 uint8   `msgpack:"tag47,omitempty" json:"tag47,omitempty" redis:"tag47,omitempty"`
+				Id48 int8    `msgpack:"tag48" json:"tag48" redis:"tag48"`
+				F49  int8    `redis:"F49"`
+				F50  uint16  `msgpack:",omitempty" json:",omitempty" redis:"F50,omitempty"`
+				F51  float64 `redis:"F51"`
+				F52  uint64  `redis:"F52"`
+				Id53 uint    `msgpack:",omitempty" json:",omitempty" redis:"Id53,omitempty"`
+				Id55 string  `redis:"Id55"`
+				F56  uint8   `redis:"F56"`
+				Id57 int16   `msgpack:",omitempty" json:",omitempty" redis:"Id57,omitempty"`
+				Id58 uint16  `redis:"Id58"`
+				Id59 int64   `redis:"Id59"`
+				Id60 int     `msgpack:"tag60" json:"tag60" redis:"tag60"`
+				F61  float64 `redis:"F61"`
+				F62  string  `redis:"F62"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
-			type E46 struct {
-				mu45 sync.Mutex
-				F43  int
-				F44  label `msgpack:",omitempty"`
-			}
-			type E48 struct {
-				F47 uint8
-			}
-			type E69 struct {
-				F66  float64
-				F68  string `msgpack:"-"`
-				mu67 sync.Mutex
-			}
 			type T struct {
-				F37 []string
-				F38 []struct {
-					F39 []uint8
-					F40 any
-					F41 uint8
-				}
-				F42 uint16
-				E46
-				*E48
-				F49 *struct {
-					F50 time.Time
-					F51 uint8
-					F52 int64
-				}
-				F53  string
-				F54R any
-				F55  []float32
-				F56  string
-				F57  [2]string     `msgpack:",omitempty"`
-				F58  map[int]int64 `msgpack:",omitempty"`
-				F59  map[string]struct {
-					F62  string `msgpack:"-"`
-					mu61 sync.Mutex
-					F60  string
-				}
-				F63 []*float64
-				F64 *int8  `msgpack:",omitempty"`
-				F65 [2]int `msgpack:",omitempty"`
-				E69
+				F46  int32   `msgpack:",omitempty" json:",omitempty" redis:"F46,omitempty"`
+				Id47 uint8   `msgpack:"tag47,omitempty" json:"tag47,omitempty" redis:"tag47,omitempty"`
+				Id48 int8    `msgpack:"tag48" json:"tag48" redis:"tag48"`
+				F49  int8    `redis:"F49"`
+				F50  uint16  `msgpack:",omitempty" json:",omitempty" redis:"F50,omitempty"`
+				F51  float64 `redis:"F51"`
+				F52  uint64  `redis:"F52"`
+				Id53 uint    `msgpack:",omitempty" json:",omitempty" redis:"Id53,omitempty"`
+				Id54 uint64  `redis:"Id54"`
+				Id55 string  `redis:"Id55"`
+				F56  uint8   `redis:"F56"`
+				Id58 uint16  `redis:"Id58"`
+				Id59 int64   `redis:"Id59"`
+				Id60 int     `msgpack:"tag60" json:"tag60" redis:"tag60"`
+				F61  float64 `redis:"F61"`
+				Id57 int16   `msgpack:",omitempty" json:",omitempty" redis:"Id57,omitempty"`
+				F62  string  `redis:"F62"`
 			}
 			return versionOf[T]()
 		}(),
 		func() version {
-			type E46 struct {
-				mu45 sync.Mutex
-				F43  int
-				F44  label `msgpack:",omitempty"`
+			type T struct {
+				F46  int32   `msgpack:",omitempty" json:",omitempty" redis:"F46,omitempty"`
+				Id47 uint8   `msgpack:"tag47,omitempty" json:"tag47,omitempty" redis:"tag47,omitempty"`
+				Id48 int8    `msgpack:"tag48" json:"tag48" redis:"tag48"`
+				F49  int8    `redis:"F49"`
+				F50  uint16  `msgpack:",omitempty" json:",omitempty" redis:"F50,omitempty"`
+				F51  float64 `redis:"F51"`
+				F52  uint64  `msgpack:"-" json:"-" redis:"-"`
+				Id53 uint    `msgpack:",omitempty" json:",omitempty" redis:"Id53,omitempty"`
+				Id54 uint64  `redis:"Id54"`
+				Id55 string  `redis:"Id55"`
+				F56  uint8   `redis:"F56"`
+				Id57 int16   `msgpack:",omitempty" json:",omitempty" redis:"Id57,omitempty"`
+				Id58 uint16  `redis:"Id58"`
+				Id59 int64   `redis:"Id59"`
+				Id60 int     `msgpack:"tag60" json:"tag60" redis:"tag60"`
+				F61  float64 `redis:"F61"`
+				F62  string  `redis:"F62"`
 			}
-			type E48 struct {
-				F47 uint8
+			return versionOf[T]()
+		}(),
+		func() version {
+			type T struct {
+				F46  int32 `msgpack:",omitempty" json:",omitempty" redis:"F46,omitempty"`
+				Id47 uint8 `msgpack:"tag47,omitempty" json:"tag47,omitempty" redis:"tag47,omitempty"`
+				Id48 int8  `msgpack:"tag48" json:"tag48" redis:"tag48"`
+				Id93 int16 `msgpack:",omitempty" json:",omitempty" redis:"Id93,omitempty"`
+				F49  int8  `redis:"F49"`
+				_    struct {
+				} `msgpack:"-,alias:F61"`
+				F50  uint16  `msgpack:",omitempty" json:",omitempty" redis:"F50,omitempty"`
+				F51  float64 `msgpack:"-" json:"-" redis:"-"`
+				F52  uint64  `redis:"F52"`
+				Id53 uint    `msgpack:",omitempty" json:",omitempty" redis:"Id53,omitempty"`
+				Id85 int     `msgpack:"tag85,omitempty" json:"tag85,omitempty" redis:"tag85,omitempty"`
+				Id55 string  `redis:"Id55"`
+				Id64 bool    `msgpack:"tag64R,omitempty,alias:tag64" json:"tag64R,omitempty" redis:"tag64R,omitempty"`
+				F56  uint8   `redis:"F56"`
+				Id57 int16   `msgpack:",omitempty" json:",omitempty" redis:"Id57,omitempty"`
+				Id58 int     `redis:"Id58"`
+				Id59 int64   `redis:"Id59"`
+				Id60 int     `msgpack:"tag60" json:"tag60" redis:"tag60"`
+				F62  string  `redis:"F62"`
+				Id63 int64   `msgpack:",omitempty" json:",omitempty" redis:"Id63,omitempty"`
 			}
-			type E69 struct {
-				F66  float64
-				F68  string `msgpack:"-"`
-				mu67 sync.Mutex
+			return versionOf[T]()
+		}(),
+	},
+	{
+		func() version {
+			type E106 struct {
+				Id103 string `msgpack:",omitempty" json:",omitempty" redis:"Id103,omitempty"`
+				Id104 any
+				Id105 uint `msgpack:"tag105,omitempty" json:"tag105,omitempty" redis:"tag105,omitempty"`
+			}
+			type E112 struct {
+				F110  float32 `redis:"F110"`
+				Id111 uint16  `redis:"Id111"`
+			}
+			type E119 struct {
+				Id116 string `msgpack:"tag116" json:"tag116" redis:"tag116"`
+				F117  uint8  `redis:"F117"`
+				F118  bool   `redis:"F118"`
 			}
 			type T struct {
-				F37 []string
-				F38 []struct {
-					F39 []uint8
-					F40 any
-					F41 uint8
+				Id94 uint8      `msgpack:",omitempty" json:",omitempty" redis:"Id94,omitempty"`
+				F95  []*float64 `msgpack:"tag95" json:"tag95"`
+				Id96 string     `msgpack:",omitempty" json:",omitempty" redis:"Id96,omitempty"`
+				F101 *struct {
+					F97   uint32 `msgpack:",omitempty" json:",omitempty" redis:"F97,omitempty"`
+					mu100 sync.Mutex
+					Id98  int64 `msgpack:",omitempty" json:",omitempty" redis:"Id98,omitempty"`
+					F99   bool  `redis:"F99"`
 				}
-				F42 uint16
-				E46
-				*E48
-				F49 *struct {
-					F50 time.Time
-					F70 []float32 `msgpack:",omitempty"`
-					F51 uint8
-					F52 int64
+				F102 [2]uint16
+				E106
+				Id109 []*struct {
+					Id107 any
+					Id108 float64 `redis:"Id108"`
+				} `msgpack:"tag109" json:"tag109"`
+				E112
+				F113  any       `msgpack:"tag113,omitempty" json:"tag113,omitempty"`
+				Id114 time.Time `redis:"Id114"`
+				F115  uint16    `redis:"F115"`
+				*E119
+				Id124 []*struct {
+					Id120 uint64 `redis:"Id120"`
+					Id121 label  `redis:"Id121"`
+					F122  uint64 `msgpack:",omitempty" json:",omitempty" redis:"F122,omitempty"`
+					mu123 sync.Mutex
 				}
-				F53 string
-				F54 any
-				F55 []float32
-				F56 string
-				F57 [2]string     `msgpack:",omitempty"`
-				F58 map[int]int64 `msgpack:",omitempty"`
-				F59 map[string]struct {
-					F62  string `msgpack:"-"`
-					mu61 sync.Mutex
-					F60  string
+				F130 []struct {
+					Id125 int64  `msgpack:",omitempty" json:",omitempty" redis:"Id125,omitempty"`
+					F129  string `msgpack:"-" json:"-" redis:"-"`
+					mu128 sync.Mutex
+					Id126 label `redis:"Id126"`
+					Id127 any   `msgpack:",omitempty" json:",omitempty"`
+				} `msgpack:"tag130" json:"tag130"`
+				Id135 []struct {
+					mu134 sync.Mutex
+					Id131 float64 `redis:"Id131"`
+					F132  int64   `redis:"F132"`
+					Id133 string  `msgpack:"tag133,omitempty" json:"tag133,omitempty" redis:"tag133,omitempty"`
 				}
-				F63 []*float64
-				F64 *int8  `msgpack:",omitempty"`
-				F65 [2]int `msgpack:",omitempty"`
-				E69
+				Id139 [2]struct {
+					Id136 uint16 `redis:"Id136"`
+					F137  uint8  `msgpack:",omitempty" json:",omitempty" redis:"F137,omitempty"`
+					Id138 string `redis:"Id138"`
+				} `msgpack:"tag139" json:"tag139"`
+				F143 []*struct {
+					Id140 int64 `redis:"Id140"`
+					Id141 uint8 `redis:"Id141"`
+					F142  any
+				} `msgpack:",omitempty" json:",omitempty"`
+			}
+			return versionOf[T]()
+		}(),
+		func() version {
+			type E106 struct {
+				Id103 string `msgpack:",omitempty" json:",omitempty" redis:"Id103,omitempty"`
+				Id104 any
+				Id105 uint `msgpack:"tag105,omitempty" json:"tag105,omitempty" redis:"tag105,omitempty"`
+			}
+			type E112 struct {
+				F110  float32 `redis:"F110"`
+				Id111 uint16  `redis:"Id111"`
+			}
+			type E119 struct {
+				Id116 string `msgpack:"tag116" json:"tag116" redis:"tag116"`
+				F117  uint8  `redis:"F117"`
+				F118  bool   `redis:"F118"`
+			}
+			type T struct {
+				Id94 uint8      `msgpack:",omitempty" json:",omitempty" redis:"Id94,omitempty"`
+				F95  []*float64 `msgpack:"tag95" json:"tag95"`
+				Id96 string     `msgpack:",omitempty" json:",omitempty" redis:"Id96,omitempty"`
+				F101 *struct {
+					F97   uint32 `msgpack:",omitempty" json:",omitempty" redis:"F97,omitempty"`
+					mu100 sync.Mutex
+					Id98  int64 `msgpack:",omitempty" json:",omitempty" redis:"Id98,omitempty"`
+					F99   bool  `redis:"F99"`
+				}
+				F102 [2]uint16
+				E106
+				Id109 []*struct {
+					Id107 any
+					Id108 float64 `redis:"Id108"`
+				} `msgpack:"tag109,omitempty" json:"tag109,omitempty"`
+				E112
+				F113  any       `msgpack:"tag113,omitempty" json:"tag113,omitempty"`
+				Id114 time.Time `redis:"Id114"`
+				F115  uint16    `redis:"F115"`
+				*E119
+				Id124 []*struct {
+					Id120 uint64 `redis:"Id120"`
+					Id121 label  `redis:"Id121"`
+					F122  uint64 `msgpack:",omitempty" json:",omitempty" redis:"F122,omitempty"`
+					mu123 sync.Mutex
+				}
+				F130 []struct {
+					Id125 int64  `msgpack:",omitempty" json:",omitempty" redis:"Id125,omitempty"`
+					F129  string `msgpack:"-" json:"-" redis:"-"`
+					mu128 sync.Mutex
+					Id126 label `redis:"Id126"`
+					Id127 any   `msgpack:",omitempty" json:",omitempty"`
+				} `msgpack:"tag130" json:"tag130"`
+				Id135 []struct {
+					mu134 sync.Mutex
+					Id131 float64 `redis:"Id131"`
+					F132  int64   `redis:"F132"`
+					Id133 string  `msgpack:"tag133,omitempty" json:"tag133,omitempty" redis:"tag133,omitempty"`
+				}
+				Id139 [2]struct {
+					Id136 uint16 `redis:"Id136"`
+					F137  uint8  `msgpack:",omitempty" json:",omitempty" redis:"F137,omitempty"`
+					Id138 string `redis:"Id138"`
+				} `msgpack:"tag139" json:"tag139"`
+				F143 []*struct {
+					Id140 int64 `redis:"Id140"`
+					Id141 uint8 `redis:"Id141"`
+					F142  any
+				} `msgpack:",omitempty" json:",omitempty"`
+			}
+			return versionOf[T]()
+		}(),
+		func() version {
+			type E106 struct {
+				ID103 string `msgpack:",omitempty" json:",omitempty" redis:"ID103,omitempty"`
+				Id104 any
+				Id105 uint `msgpack:"tag105,omitempty" json:"tag105,omitempty" redis:"tag105,omitempty"`
+			}
+			type E112 struct {
+				F110  float32 `redis:"F110"`
+				Id111 uint16  `redis:"Id111"`
+			}
+			type E119 struct {
+				Id116 string `msgpack:"tag116" json:"tag116" redis:"tag116"`
+				F117  uint8  `redis:"F117"`
+				F118  bool   `redis:"F118"`
+			}
+			type T struct {
+				Id94 uint8      `msgpack:",omitempty" json:",omitempty" redis:"Id94,omitempty"`
+				F95  []*float64 `msgpack:"tag95" json:"tag95"`
+				Id96 string     `msgpack:",omitempty" json:",omitempty" redis:"Id96,omitempty"`
+				F101 *struct {
+					F97   uint32 `msgpack:",omitempty" json:",omitempty" redis:"F97,omitempty"`
+					mu100 sync.Mutex
+					Id98  int64 `msgpack:",omitempty" json:",omitempty" redis:"Id98,omitempty"`
+					F99   bool  `redis:"F99"`
+				}
+				F102 [2]uint16
+				E106
+				Id109 []*struct {
+					Id107 any
+					Id108 float64 `redis:"Id108"`
+				} `msgpack:"tag109" json:"tag109"`
+				E112
+				F113  any       `msgpack:"tag113,omitempty" json:"tag113,omitempty"`
+				Id114 time.Time `redis:"Id114"`
+				F115  uint16    `redis:"F115"`
+				*E119
+				Id124 []*struct {
+					Id120 uint64 `redis:"Id120"`
+					Id121 label  `redis:"Id121"`
+					F122  uint64 `msgpack:",omitempty" json:",omitempty" redis:"F122,omitempty"`
+					mu123 sync.Mutex
+				}
+				F130 []struct {
+					Id125 int64  `msgpack:",omitempty" json:",omitempty" redis:"Id125,omitempty"`
+					F129  string `msgpack:"-" json:"-" redis:"-"`
+					mu128 sync.Mutex
+					Id126 label `redis:"Id126"`
+					Id127 any   `msgpack:",omitempty" json:",omitempty"`
+				} `msgpack:"tag130" json:"tag130"`
+				Id135 []struct {
+					mu134 sync.Mutex
+					Id131 float64 `redis:"Id131"`
+					F132  int64   `redis:"F132"`
+					Id133 string  `msgpack:"tag133,omitempty" json:"tag133,omitempty" redis:"tag133,omitempty"`
+				}
+				Id139 [2]struct {
+					Id136 uint16 `redis:"Id136"`
+					F137  uint8  `msgpack:",omitempty" json:",omitempty" redis:"F137,omitempty"`
+					Id138 string `redis:"Id138"`
+				} `msgpack:"tag139" json:"tag139"`
+				F143 []*struct {
+					Id140 int64 `redis:"Id140"`
+					Id141 uint8 `redis:"Id141"`
+					F142  any
+				} `msgpack:",omitempty" json:",omitempty"`
+			}
+			return versionOf[T]()
+		}(),
+		func() version {
+			type E106 struct {
+				Id103 string `msgpack:",omitempty" json:",omitempty" redis:"Id103,omitempty"`
+				Id104 any
+				Id105 uint `msgpack:"tag105,omitempty" json:"tag105,omitempty" redis:"tag105,omitempty"`
+			}
+			type E112 struct {
+				F110  float32 `redis:"F110"`
+				Id111 uint16  `redis:"Id111"`
+			}
+			type E119 struct {
+				Id116 string `msgpack:"tag116" json:"tag116" redis:"tag116"`
+				F117  uint8  `redis:"F117"`
+				F118  bool   `redis:"F118"`
+			}
+			type T struct {
+				Id94 uint8      `msgpack:",omitempty" json:",omitempty" redis:"Id94,omitempty"`
+				F95  []*float64 `msgpack:"tag95" json:"tag95"`
+				Id96 string     `msgpack:",omitempty" json:",omitempty" redis:"Id96,omitempty"`
+				F101 *struct {
+					F97   uint32 `msgpack:",omitempty" json:",omitempty" redis:"F97,omitempty"`
+					mu100 sync.Mutex
+					Id98  int64 `msgpack:",omitempty" json:",omitempty" redis:"Id98,omitempty"`
+					F99   bool  `redis:"F99"`
+				}
+				F102 [2]uint16
+				E106
+				Id109 []*struct {
+					Id107 any
+					Id108 float64 `redis:"Id108"`
+				} `msgpack:"tag109" json:"tag109"`
+				E112
+				F113  any       `msgpack:"tag113,omitempty" json:"tag113,omitempty"`
+				Id114 time.Time `redis:"Id114"`
+				F115  uint16    `redis:"F115"`
+				*E119
+				Id124 []*struct {
+					Id120 uint64 `redis:"Id120"`
+					Id121 label  `redis:"Id121"`
+					F122  uint64 `msgpack:",omitempty" json:",omitempty" redis:"F122,omitempty"`
+					mu123 sync.Mutex
+				}
+				F130 []struct {
+					Id125 int64  `msgpack:",omitempty" json:",omitempty" redis:"Id125,omitempty"`
+					F129  string `msgpack:"-" json:"-" redis:"-"`
+					mu128 sync.Mutex
+					Id126 label `redis:"Id126"`
+					Id127 any   `msgpack:",omitempty" json:",omitempty"`
+				} `msgpack:"tag130" json:"tag130"`
+				Id135 []struct {
+					mu134 sync.Mutex
+					Id131 float64 `redis:"Id131"`
+					F132  int64   `redis:"F132"`
+					Id133 string  `msgpack:"tag133,omitempty" json:"tag133,omitempty" redis:"tag133,omitempty"`
+				}
+				Id139 [2]struct {
+					Id136 uint16 `redis:"Id136"`
+					F137  uint8  `msgpack:",omitempty" json:",omitempty" redis:"F137,omitempty"`
+					Id138 string `redis:"Id138"`
+				} `msgpack:"tag139" json:"tag139"`
+				F143 []*struct {
+					Id141 uint8 `redis:"Id141"`
+					F142  any
+					Id144 bool `redis:"Id144"`
+				} `msgpack:",omitempty" json:",omitempty"`
+			}
+			return versionOf[T]()
+		}(),
+		func() version {
+			type E106 struct {
+				Id103 string `msgpack:",omitempty" json:",omitempty" redis:"Id103,omitempty"`
+				Id104 any
+				Id105 uint `msgpack:"tag105,omitempty" json:"tag105,omitempty" redis:"tag105,omitempty"`
+			}
+			type E147 struct {
+				F145  label   `redis:"F145"`
+				Id146 float32 `msgpack:",omitempty" json:",omitempty" redis:"Id146,omitempty"`
+			}
+			type E112 struct {
+				F110  float32 `redis:"F110"`
+				Id111 uint16  `redis:"Id111"`
+				*E147
+			}
+			type E119 struct {
+				Id116 string `msgpack:"tag116" json:"tag116" redis:"tag116"`
+				F117  uint8  `redis:"F117"`
+				F118  bool   `redis:"F118"`
+			}
+			type E156 struct {
+				Id154 [4]uint8
+				F155  string `msgpack:"-" json:"-" redis:"-"`
+			}
+			type T struct {
+				Id94  uint8       `msgpack:",omitempty" json:",omitempty" redis:"Id94,omitempty"`
+				Id157 any         `msgpack:",omitempty" json:",omitempty"`
+				F95   *[]*float64 `msgpack:"tag95" json:"tag95"`
+				Id96  string      `msgpack:",omitempty" json:",omitempty" redis:"Id96,omitempty"`
+				F101  *struct {
+					Id153 string `msgpack:"tag153" json:"tag153" redis:"tag153"`
+					F97   uint32 `msgpack:",omitempty" json:",omitempty" redis:"F97,omitempty"`
+					mu100 sync.Mutex
+					Id98  int64 `msgpack:"-" json:"-" redis:"-"`
+					f163  string
+				} `reside:"exported"`
+				E106
+				Id109 []*struct {
+					Id107 any
+					Id108 float64 `redis:"Id108"`
+				} `msgpack:"tag109" json:"tag109"`
+				E112
+				F113R any       `msgpack:"tag113,omitempty" json:"tag113,omitempty"`
+				Id114 time.Time `redis:"Id114"`
+				F115  float64   `redis:"F115"`
+				*E119
+				Id124 []*struct {
+					Id120 uint64 `redis:"Id120"`
+					Id121 label  `redis:"Id121"`
+					F122  uint64 `msgpack:",omitempty" json:",omitempty" redis:"F122,omitempty"`
+					mu123 sync.Mutex
+				}
+				F130 []struct {
+					Id125 int64  `msgpack:",omitempty" json:",omitempty" redis:"Id125,omitempty"`
+					F129  string `msgpack:"-" json:"-" redis:"-"`
+					mu128 sync.Mutex
+					Id127 any `msgpack:",omitempty" json:",omitempty"`
+				} `msgpack:"tag130" json:"tag130"`
+				Id135R []struct {
+					mu134 sync.Mutex
+					Id131 float64 `redis:"Id131"`
+					F132  int64   `redis:"F132"`
+					Id133 string  `msgpack:"tag133,omitempty" json:"tag133,omitempty" redis:"tag133,omitempty"`
+				} `msgpack:",alias:Id135"`
+				Id139 [2]struct {
+					Id136 uint16 `redis:"Id136"`
+					F137  uint8  `msgpack:",omitempty" json:",omitempty" redis:"F137,omitempty"`
+					Id138 string `redis:"Id138"`
+				} `msgpack:"tag139" json:"tag139"`
+				F143 []*struct {
+					Id140 int64 `redis:"Id140"`
+					_     struct {
+					} `msgpack:"-,alias:Id141"`
+					E156
+					F142 any
+				} `msgpack:",omitempty" json:",omitempty"`
+				F102 [2]uint16
 			}
 			return versionOf[T]()
 		}(),

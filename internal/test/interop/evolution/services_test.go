@@ -23,7 +23,7 @@ func eachPair(t *testing.T, test func(d *deployment, t *testing.T, earlier, late
 	eachDeployment(t, func(t *testing.T, d *deployment) {
 		for range testenv.Long(20, 1) {
 			for earlier, later := range pairs() {
-				if d.oneIn(testenv.Short(1, 4)) {
+				if d.oneIn(testenv.Short(1, 5)) {
 					test(d, t, earlier, later)
 				}
 			}
@@ -97,7 +97,7 @@ func TestTables(t *testing.T) { eachPair(t, (*deployment).testTable) }
 func (d *deployment) testTable(t *testing.T, earlier, later version) {
 	c := d.newChecker(t, "table", earlier, later, asRecord, 3)
 	name := d.newKey()
-	writer, err := earlier.table(t.Context(), d.store, name)
+	writer, err := earlier.table(t.Context(), d.store, name, "")
 	if lostField(earlier.typ) != "" && errors.Is(err, table.ErrSchema) {
 		return
 	}
@@ -109,7 +109,7 @@ func (d *deployment) testTable(t *testing.T, earlier, later version) {
 		}
 	}
 
-	reader, err := later.table(t.Context(), d.store, name)
+	reader, err := later.table(t.Context(), d.store, name, "")
 	if err != nil {
 		mayFail := !keepsFields(earlier.typ, later.typ) || lostField(later.typ) != ""
 		c.expect(mayFail && errors.Is(err, table.ErrSchema), "no error from Open, got %v", err)
@@ -143,7 +143,7 @@ func (d *deployment) testTable(t *testing.T, earlier, later version) {
 	c.checkResult(d.do(t, reader, call{"Get", 0}, want), 1)
 
 	// The earlier type must still open the table, as it does in a rollback.
-	_, err = earlier.table(t.Context(), d.store, name)
+	_, err = earlier.table(t.Context(), d.store, name, "")
 	c.expect(err == nil, "no error from a rollback, got %v", err)
 }
 

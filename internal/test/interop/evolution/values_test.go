@@ -1,11 +1,13 @@
 package evolution
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"math/big"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -41,7 +43,11 @@ func (g *generator) fillNonzero(v reflect.Value) {
 	case t.Kind() == reflect.Float32:
 		v.SetFloat(pick(g, 0, 1, -2, 0.5, 300))
 	case t.Kind() == reflect.Float64:
-		v.SetFloat(pick(g, 0, 1, -2, 0.5, math.Pi, 1e300, math.Inf(1)))
+		x := pick(g, 0, 1, -2, 0.5, math.Pi, 1e300, math.Inf(1))
+		if g.fitsJSON {
+			x = min(x, math.MaxFloat64)
+		}
+		v.SetFloat(x)
 	case t.Kind() == reflect.Bool:
 		v.SetBool(true)
 	case t.Kind() == reflect.String:
@@ -90,9 +96,13 @@ func (g *generator) integer() int64 {
 	return pick(g, power, -power) + pick[int64](g, -1, 0, 1)
 }
 
-// text draws a string. Some look like the encoding of a zero, and some need a longer header.
+// text draws a string. Some look like the encoding of a zero or a bool, and some need a longer header.
 func (g *generator) text() string {
-	return pick(g, "a", "b", "ü", "four", "0", "\x00", "\xc0", strings.Repeat("x", pick(g, 31, 32, 256)))
+	text := pick(g, "a", "b", "ü", "four", "0", "1", "true", "\x00", "\xc0", strings.Repeat("x", pick(g, 31, 32, 256)))
+	if g.fitsJSON {
+		return strings.ToValidUTF8(text, "<&>")
+	}
+	return text
 }
 
 func isNil(v reflect.Value) bool {
@@ -128,8 +138,23 @@ func numberOf(v reflect.Value) *big.Float {
 	return nil
 }
 
+// parseNumber returns a JSON number as an integer of 64 bits if it is one, and otherwise as a float64.
+func parseNumber(text string) any {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n
+	}
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+		return n
+	}
+	x, _ := strconv.ParseFloat(text, 64) // encoding/json has checked the syntax
+	return x
+}
+
 // show returns a text that is the same for equal values. It ignores time zones and the widths of numbers.
 func show(v reflect.Value) string {
+	if v.Type() == reflect.TypeFor[json.Number]() {
+		return show(reflect.ValueOf(parseNumber(v.String())))
+	}
 	if b, ok := bytesOf(v); ok {
 		return fmt.Sprintf("%q", b)
 	}
