@@ -46,7 +46,7 @@ func decode[V any](c recordCodec[V], b []byte, skipped *bool) (v V, err error) {
 	}
 	switch {
 	case c.types.layout.IsMsgpack(): // also for types.Strict
-		v, err = msgpack.RecordValue[V](b, c.types.current().Root(), c.types.acceptedFields, skipped)
+		v, err = msgpack.RecordValue[V](b, c.types.laterNames.Load().Described(), c.types.acceptedFields, skipped)
 	case c.custom != nil:
 		v, err = marshal.DecodeWith(c.custom, b)
 	default:

@@ -469,6 +469,34 @@ type unknownExtension struct{}
 
 func (unknownExtension) MarshalMsgpack() ([]byte, error) { return []byte("\xd4\x63\x00"), nil }
 
+// A reversed stores its fields in the opposite order.
+type reversed struct{ A, B byte }
+
+func (r reversed) MarshalMsgpack() ([]byte, error) { return []byte{0x92, r.B, r.A}, nil }
+
+func (r *reversed) UnmarshalMsgpack(b []byte) error {
+	r.B, r.A = b[1], b[2]
+	return nil
+}
+
+func TestRecordIsDecodedAsItIsEncoded(t *testing.T) {
+	type interned struct {
+		A string `msgpack:"a,intern"`
+		B string `msgpack:"b,intern"`
+	}
+	requireReadBack(t, reversed{1, 2})
+	requireReadBack(t, &reversed{1, 2})
+	requireReadBack(t, interned{"hello", "hello"})
+}
+
+func requireReadBack[V any](t *testing.T, v V) {
+	records := release(t, newStore(t, store.Options{}), table.Options[V]{})
+	require.NoError(t, records.Set(t.Context(), 1, v))
+	got, _, err := records.Get(t.Context(), 1)
+	require.NoError(t, err)
+	require.Equal(t, v, got)
+}
+
 func TestRecordThatCannotBeReadBackIsRejected(t *testing.T) {
 	type host struct{ Label label }
 	for _, codec := range []types.Codec[host]{nil, types.JSON[host]{}} {

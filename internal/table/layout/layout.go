@@ -64,8 +64,14 @@ func For(record, codec reflect.Type) *Layout {
 	return cache.Get(cacheKey{record, codec}, func(cacheKey) *Layout { return build(record, codecName(record, codec)) })
 }
 
-// Root returns the description of the record type.
-func (l *Layout) Root() *typeinfo.Type { return l.root }
+// Described returns the description that a decoder must use instead of the record type's own. It is nil for a nil l,
+// which must otherwise be a result of WithLaterNames.
+func (l *Layout) Described() *typeinfo.Type {
+	if l == nil {
+		return nil
+	}
+	return l.root
+}
 
 // IsMsgpack reports whether the records are in MessagePack.
 func (l *Layout) IsMsgpack() bool { return l.codec == codecMsgpack }
