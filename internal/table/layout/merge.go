@@ -117,13 +117,13 @@ func (m merger) mergeElements(t *typeinfo.Type, elements, before, old []entry, d
 			isMerged[to[k]] = true
 		}
 	}
-	if !m.keepsBytes || len(elements) != len(before) || len(before) != len(old) {
+	if !m.keepsBytes || len(elements) < len(before) || len(before) != len(old) {
 		return
 	}
 
 	// The others have probably been edited in place. Even if not, the bytes that they keep decode to the same values.
 	m.keepsUnknown = false
-	for i, e := range elements {
+	for i, e := range elements[:len(before)] {
 		if !isMerged[i] {
 			elements[i].value = m.merge(t, e.value, before[i].value, old[i].value, depth)
 		}

@@ -57,6 +57,11 @@ func TestEditOfJSONKeepsOtherBytes(t *testing.T) {
 			`{"Items":[{"Count":2,"Data":` + large + `}]}`,
 		},
 		{
+			`{"Items":[{"Count":1,"Data":` + large + `}]}`,
+			func(o *order) { o.Items = []item{{Count: 2, Data: o.Items[0].Data}, {}} },
+			`{"Items":[{"Count":2,"Data":` + large + `},{"Count":0,"Data":null}]}`,
+		},
+		{
 			`{"Items":[{"Count":1},{"Count":2,"Data":` + large + `}]}`,
 			func(o *order) { o.Items = o.Items[1:] },
 			`{"Items":[{"Count":2,"Data":` + large + `}]}`,
