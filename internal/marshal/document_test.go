@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"net/url"
 	"reflect"
 	"sync"
 	"testing"
@@ -48,6 +49,7 @@ func TestDocumentRejectsWhatItWouldDrop(t *testing.T) {
 		{withOld[fmt.Stringer]{1, time.Second}, "could not read its own JSON"},
 		{map[string]big.Int{"a": *big.NewInt(5)}, "could not read its own JSON"},
 		{map[string]any{"a": *big.NewInt(5)}, "store a pointer"},
+		{struct{ Home *url.URL }{}, `url.Userinfo, which has no exported fields; if you cannot change the type`},
 		{map[string][]*token{}, `reside:"exported"`},
 		{event{}, "the field Name would be lost because its struct inherits"},
 		{struct{ Last *event }{}, "the field Last.Name "},

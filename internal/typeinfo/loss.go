@@ -81,7 +81,7 @@ func (t *Type) findLosses() (losses []Loss) {
 			return
 		}
 		visited[v] = true
-		for _, loss := range t.localLosses(fieldOf(path) != "") {
+		for _, loss := range t.localLosses(fieldOf(path)) {
 			loss.Path = joinPath(path, loss.Path)
 			if loss.kind != unreachable || !v.isPartial {
 				losses = append(losses, loss)
@@ -103,8 +103,8 @@ func (t *Type) findLosses() (losses []Loss) {
 	return losses
 }
 
-// localLosses returns the losses of t without those of its parts. inField tells whether t occurs within a struct.
-func (t *Type) localLosses(inField bool) []Loss {
+// localLosses returns the losses of t without those of its parts. field is the path to t from the outermost struct.
+func (t *Type) localLosses(field string) []Loss {
 	kind := t.Go.Kind()
 	isOpaque := t.Names != nil && len(t.Fields) == 0 && t.ownLosses != nil && t.ownLosses[0].kind == unreachable
 	hasNoForm := kind == reflect.Func || kind == reflect.Chan || kind == reflect.UnsafePointer ||
@@ -121,7 +121,9 @@ func (t *Type) localLosses(inField bool) []Loss {
 		return []Loss{{"", unreachable, hasType(t.Go, "cannot be encoded"), storeExported}}
 	case hasNoForm && t.Write == "": // JSON fails even if it is nil
 		return []Loss{{"", unreachable, hasType(t.Go, "cannot be encoded"), ""}}
-	case isOpaque && inField: // it is usually another package's type, so the user can change only the field that holds it
+	case isOpaque && strings.Contains(field, "."): // the struct that holds it may be another package's
+		return []Loss{{"", unreachable, hasType(t.Go, "has no exported fields"), storeExported}}
+	case isOpaque && field != "": // it is usually another package's type, so the user can change only the field that holds it
 		return []Loss{{"", unreachable, hasType(t.Go, "has no exported fields"), ""}}
 	}
 	return t.ownLosses
