@@ -164,6 +164,11 @@ func (s *search) scan(ctx context.Context, h *rawHandle) (others [][]byte, isUni
 		return nil, false, s.fail(h, err)
 	}
 
+	// JSON can lose a part of the value, such as digits, and then other values would seem to be equal to it.
+	if s.typ().text != nil && !bytes.Equal(want, s.element.data) {
+		return nil, false, nil
+	}
+
 	isUniform = true
 	var undecodable error
 	r := searchRange{count: searchBatch}

@@ -1,7 +1,6 @@
 package types
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -14,7 +13,7 @@ import (
 
 // This file runs the commands that add or look for members, which a set, a sorted set and a hash find by their bytes.
 //
-// If a value has several spellings, the command runs in a transaction, with the one that is stored. Other encodings,
+// If a value has several spellings, the command runs with the one that is stored; see member_twins.go. Other encodings,
 // such as that of a struct with other fields, cannot be listed. So a miss counts only if the type can find the members
 // of the collection; see member_sample.go. A call that adds a member in MessagePack checks first, because it could
 // otherwise store a second encoding of an existing member.
@@ -127,19 +126,18 @@ func runMembers[R any](
 		}
 	}
 
-	// A read needs no transaction if it finds the values' own encodings, which take precedence over their twins.
+	// A read is complete if it finds the values' own encodings, which take precedence over their twins.
 	missed := 0
-	needsTx := spellings != nil && use.has(writes)
-	if !needsTx {
+	triesSpellings := spellings != nil && use.has(writes)
+	if !triesSpellings {
 		r, missed, err = run(h.tgt)
-		needsTx = spellings != nil && missed > 0 && err == nil
+		triesSpellings = spellings != nil && missed > 0 && err == nil
 	}
-	if needsTx {
-		err = h.tgt.Transact(ctx, h.key(), !use.has(writes), func(at *command.Target) error {
-			return runAsStored(ctx, at, h.key(), kind, use, o, spellings, func() (err error) {
-				r, missed, err = run(at)
-				return err
-			})
+	if triesSpellings {
+		call := spelledCall{h.key(), kind, use, o.member.notation(h.descriptor()), spellings}
+		err = call.run(ctx, h.tgt, o, func(at *command.Target) (err error) {
+			r, missed, err = run(at)
+			return err
 		})
 		if failed(err) {
 			return zero, err
@@ -149,7 +147,7 @@ func runMembers[R any](
 		return r, err
 	}
 
-	err = checkSample(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o.member)
+	err = checkMiss(ctx, h.tgt, h.keyAt(new(engine.Key)), kind, o, use)
 	hasWritten := use.has(writes) && missed < len(o.parts)
 	if hasWritten && errors.Is(err, ctx.Err()) { // the context's error would claim that nothing has changed
 		return r, nil
@@ -172,67 +170,29 @@ func (o *operands) spellings(n notation, use memberUse, isNeeded bool) (all [][]
 	return all
 }
 
-// runAsStored replaces each member in o with the spelling that is stored, and calls run. If that removes a member,
-// runAsStored also removes its twins. at must be in a transaction.
-func runAsStored(
-	ctx context.Context, at *command.Target, key engine.Key, kind engine.Kind, use memberUse,
-	o *operands, spellings [][][]byte, run func() error,
+// checkMiss returns an error if the members in o may exist with encodings that cannot be listed.
+func checkMiss(
+	ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, o *operands, use memberUse,
 ) error {
-	stored, err := command.Stored(ctx, at, key, kind, slices.Concat(spellings...))
-	if err != nil {
+	err := checkSample(ctx, at, key, kind, o.member)
+	if err == nil || o.member.text == nil || !errors.Is(err, ErrDecode) {
 		return err
 	}
 
-	chosen := make(map[string][]byte)  // by each spelling of the earlier members, so that one value counts once
-	twins := make(map[string][][]byte) // the other stored spellings, by the chosen one
-	var withTwins [][]byte
-	for i, all := range spellings {
-		existing := slices.DeleteFunc(slices.Clone(all), func(b []byte) bool { return !stored[string(b)] })
-		earlier := slices.IndexFunc(all, func(b []byte) bool { return chosen[string(b)] != nil })
-		name := all[0]
-		switch {
-		case earlier >= 0 && (len(existing) == 0 || use.has(removes)):
-			name = chosen[string(all[earlier])]
-		case len(existing) > 0:
-			name = existing[0]
-		}
-		for _, b := range all {
-			chosen[string(b)] = name
-		}
-		o.parts[i*use.step()] = name
-		if len(o.scored) > 0 {
-			o.scored[i].Member = name
-		}
-
-		existing = slices.DeleteFunc(existing, func(b []byte) bool { return bytes.Equal(b, name) })
-		if len(existing) > 0 {
-			withTwins = append(withTwins, name)
-			twins[string(name)] = append(twins[string(name)], existing...)
+	// No member is returned as a value that decoding would change, such as one with a struct in an interface.
+	for i := 0; i < len(o.parts); i += use.step() {
+		if o.member.check(key, o.parts[i]) == nil {
+			return err
 		}
 	}
-	if err := run(); err != nil || !use.has(writes) || len(withTwins) == 0 {
-		return err
-	}
-
-	// The use does not tell whether a member is gone, because a TTL in the past also removes it.
-	remaining, err := command.Stored(ctx, at, key, kind, withTwins)
-	if err != nil {
-		return err
-	}
-	var obsolete [][]byte
-	for _, name := range withTwins {
-		if !remaining[string(name)] {
-			obsolete = append(obsolete, twins[string(name)]...)
-		}
-	}
-	return command.RemoveMembers(ctx, at, key, kind, obsolete)
+	return nil
 }
 
 // checkAdd returns an error if one of the members in o is missing, but may exist with another encoding.
 func checkAdd(
 	ctx context.Context, at *command.Target, key *engine.Key, kind engine.Kind, o *operands, use memberUse,
 ) error {
-	sampleErr := checkSample(ctx, at, key, kind, o.member)
+	sampleErr := checkMiss(ctx, at, key, kind, o, use)
 	if sampleErr == nil || !errors.Is(sampleErr, ErrDecode) {
 		return sampleErr
 	}

@@ -33,8 +33,8 @@ func checkSample(ctx context.Context, at *command.Target, key *engine.Key, kind 
 	return nil
 }
 
-// isInconclusive reports whether err, the result of sample, must not fail the call. The call's own command reports a
-// wrong type, and may be permitted although the one for the sample is not.
+// isInconclusive reports whether err, the result of a check, must not fail the call. The call's own command reports a
+// wrong type, and may be permitted although the one for the check is not.
 func isInconclusive(err error) bool {
 	if err == nil {
 		return true

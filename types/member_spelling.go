@@ -108,6 +108,11 @@ func floatSpellings(b []byte, width int) [][]byte {
 	return all
 }
 
+// hasOtherZone reports whether b is a time that is neither in UTC nor in the local zone.
+func (n notation) hasOtherZone(b []byte) bool {
+	return n.isTime() && !containsBytes(n.timeSpellings(b), b)
+}
+
 // timeSpellings returns the time b in UTC, and then in the local zone.
 func (n notation) timeSpellings(b []byte) (all [][]byte) {
 	var t time.Time

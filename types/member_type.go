@@ -111,7 +111,8 @@ func (t memberType) normalize(b []byte) ([]byte, error) {
 }
 
 var errForeignText = msgpack.Explain("another program or an earlier version of the type has encoded it differently, "+
-	"so it could not be found or removed; call types.ConvertMembersCodec", nil)
+	"so it could not be found or removed; call types.ConvertMembersCodec or, if an interface in it holds structs or "+
+	"large integers, use json.RawMessage for that field", nil)
 
 // check returns an error unless a look-up of the value that member decodes to finds it. No lock may be held.
 func (t memberType) check(key *engine.Key, member []byte) (err error) {

@@ -146,6 +146,37 @@ func testTwinsCountOnce(t *testing.T, ctx context.Context, db store.DB, prefix s
 	require.Equal(t, []string{"6"}, must(raw.Fields(ctx)))
 }
 
+func testOtherZonesAreMembersOfTheirOwn(t *testing.T, ctx context.Context, db store.DB, prefix string) {
+	type pair = types.Pair[time.Time, string]
+	type maybe = types.Maybe[string]
+	east, west := noon.In(time.FixedZone("", 7*60)), noon.In(time.FixedZone("", -7*60))
+	hash := types.NewHash[time.Time, string](db, prefix)
+
+	require.EqualValues(t, 2, must(hash.SetMany(ctx, pair{Key: east, Value: "east"}, pair{Key: west, Value: "west"})))
+	require.EqualValues(t, 1, must(hash.Remove(ctx, noon, west)))
+	must(hash.Set(ctx, noon, "UTC"))
+	require.Equal(t, []maybe{{V: "east", OK: true}, {V: "UTC", OK: true}}, must(hash.GetMany(ctx, east, west)))
+	require.EqualValues(t, 1, must(hash.Remove(ctx, east)))
+	require.Equal(t, []string{"UTC"}, must(hash.Values(ctx)))
+}
+
+func testLossyJSONMatchesOnlyItself(t *testing.T, ctx context.Context, db store.DB, prefix string) {
+	withID := func(n int64) map[string]any { return map[string]any{"id": 1790000000000000000 + n} }
+	codec := types.JSON[map[string]any]{}
+	list := types.NewListCodec(db, prefix+"list", codec)
+	must(list.PushBack(ctx, withID(1), withID(2)))
+	require.Zero(t, must(list.Remove(ctx, 0, withID(3))))
+	require.EqualValues(t, 1, must(list.Remove(ctx, 1, withID(2))))
+	remaining := must(types.NewList[string](db, prefix+"list").Range(ctx, 0, -1))
+	require.Equal(t, []string{`{"id":1790000000000000001}`}, remaining)
+
+	must(types.NewSet[string](db, prefix).Add(ctx, remaining...))
+	set := types.NewSetCodec(db, prefix, codec)
+	require.True(t, must(set.Contains(ctx, withID(1))))
+	require.False(t, must(set.Contains(ctx, withID(2))))
+	require.ErrorContains(t, errorOf(set.Remove(ctx, must(set.Members(ctx))...)), "json.RawMessage")
+}
+
 func testForeignTextIsNotMissed(t *testing.T, ctx context.Context, db store.DB, prefix string) {
 	const foreign = `{"Role": "admin", "User": "ada"}`
 	ada, bob := grantV1{"ada", "admin"}, grantV1{User: "bob"}
@@ -242,6 +273,49 @@ func testSpellingsInLargeSet(t *testing.T, s *store.Store) {
 		require.Equal(t, []bool{false, true}, must(set.In(tx).ContainsEach(ctx, 1e6+1, 1e6+2)))
 		return nil
 	}))
+}
+
+func TestOtherWriterDoesNotStarveTimeMembers(t *testing.T) {
+	server := backend.Redis(t)
+	client := redis.NewClient(&redis.Options{Addr: server.Addrs[0]})
+	defer client.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer cancel()
+	for range 4 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				client.HIncrBy(ctx, "busy", "other", 1)
+			}
+		})
+	}
+
+	s := server.Open(t)
+	hash := types.NewHash[time.Time, int](s, "busy")
+	must(hash.Add(ctx, noon, 1))
+	retries := s.Stats().Remote.Retries
+	require.LessOrEqual(t, retries, int64(4))
+	for range 20 {
+		must(hash.Add(ctx, noon.Local(), 1))
+		require.False(t, must(hash.Has(ctx, noon.Add(time.Hour))))
+	}
+	require.Equal(t, retries, s.Stats().Remote.Retries)
+	require.Equal(t, []types.Maybe[int]{{V: 21, OK: true}}, must(hash.GetMany(ctx, noon)))
+}
+
+func TestTimeMembersNeedNoFurtherPermission(t *testing.T) {
+	for _, denied := range []string{"-watch", "-multi", "-dump", "-smismember"} {
+		server := backend.Redis(t)
+		set := types.NewSet[time.Time](server.Open(t), "times")
+		must(set.Add(t.Context(), noon))
+		client := redis.NewClient(&redis.Options{Addr: server.Addrs[0]})
+		defer client.Close()
+		require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", "default", denied).Err())
+
+		require.False(t, must(set.Contains(t.Context(), noon.Add(1))), denied)
+		require.EqualValues(t, 1, must(set.Add(t.Context(), noon.Add(1))), denied)
+	}
 }
 
 func TestMembersOfGoRedisAreFound(t *testing.T) {

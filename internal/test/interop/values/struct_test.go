@@ -193,7 +193,7 @@ func testStructSet(t *testing.T, ctx context.Context, db store.DB, prefix string
 	require.ErrorIs(t, h.SetFields(ctx, account{}), types.ErrEncode)
 	err = h.SetFields(ctx, account{Name: "Bob"}, "name", "Level")
 	require.ErrorIs(t, err, types.ErrEncode)
-	require.ErrorContains(t, err, `no field is named "Level"; the redis tags name nick, name, level,`)
+	require.ErrorContains(t, err, `no field is named "Level"; the redis tags name addr, coins, ip, level,`)
 	require.Equal(t, account{Name: "Ada", Total: 2}, getStruct(t, ctx, h))
 	require.NoError(t, h.SetFields(ctx, account{}, "name", "total"))
 	require.Equal(t, []string{"foreign"}, must(raw.Fields(ctx)))

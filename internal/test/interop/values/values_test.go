@@ -24,6 +24,8 @@ func TestValues(t *testing.T) {
 		"MixedMembersAreRepaired": testMixedMembersAreRepaired,
 		"ReturnedMembersAreFound": testReturnedMembersAreFound,
 		"SpellingsAreFound":       testSpellingsAreFound,
+		"OtherZones":              testOtherZonesAreMembersOfTheirOwn,
+		"LossyJSON":               testLossyJSONMatchesOnlyItself,
 		"TwinsCountOnce":          testTwinsCountOnce,
 		"ForeignTextIsNotMissed":  testForeignTextIsNotMissed,
 		"ListSearch":              testListSearch,
