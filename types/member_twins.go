@@ -42,14 +42,18 @@ func (c spelledCall) run(ctx context.Context, h *command.Target, o *operands, f 
 	txCtx, abandon := context.WithCancel(ctx)
 	defer abandon()
 	attempts := 0
+	mayHaveWritten := false
 	err := h.Transact(txCtx, c.key, false, func(at *command.Target) error {
 		if attempts++; attempts > maxSpelledAttempts {
 			abandon()
 			return txCtx.Err()
 		}
-		return c.attempt(ctx, at, o, false, f)
+		err := c.attempt(ctx, at, o, false, f)
+		mayHaveWritten = err == nil
+		return err
 	})
-	if attempts > maxSpelledAttempts || (err != nil && isInconclusive(err)) { // the server may refuse transactions
+	isRefused := err != nil && isInconclusive(err) && !mayHaveWritten // by Redis 6, or by an ACL rule
+	if attempts > maxSpelledAttempts || isRefused {
 		return c.attempt(ctx, h, o, false, f)
 	}
 	return err

@@ -305,7 +305,7 @@ func TestOtherWriterDoesNotStarveTimeMembers(t *testing.T) {
 }
 
 func TestTimeMembersNeedNoFurtherPermission(t *testing.T) {
-	for _, denied := range []string{"-watch", "-multi", "-dump", "-smismember"} {
+	for _, denied := range []string{"-@transaction", "-dump", "-smismember"} {
 		server := backend.Redis(t)
 		set := types.NewSet[time.Time](server.Open(t), "times")
 		must(set.Add(t.Context(), noon))
