@@ -128,7 +128,7 @@ var functions = map[string]struct {
 	"types.ConvertMembersCodec": {convertRecords, records},
 }
 
-func convertRecords(ctx context.Context, s *store.Store, key string) (int64, error) {
+func convertRecords(ctx context.Context, s *store.Store, key string, _ types.Codec[string]) (int64, error) {
 	return types.ConvertMembersCodec(ctx, s, key, types.Strict[record]{})
 }
 

@@ -98,7 +98,7 @@ func layers() []row {
 		{"internal/persist/durable", []string{"internal/wire/bufpool", "internal/persist/...", "internal/persist/backup", "internal/effect", "internal/engine", "internal/base/ctxcall", "internal/persist/vfs/...", "persist/..."}},
 		{"internal/cachehost", []string{"internal/handles"}},
 		{"internal/engine/runner", []string{"internal/engine", "internal/base/overcommit"}},
-		{"internal/command/arg", []string{"internal/engine"}},
+		{"internal/command/arg", []string{"internal/ds/short", "internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
 		{"internal/sharding", []string{"internal/hashslot", "internal/engine"}},
 		{"internal/command", []string{"internal/handles", btree, "internal/engine/protected", "internal/base/registry", "internal/persist/...", "internal/persist/backup", "internal/hashslot", "internal/sharding", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/runner", "internal/engine/event", "internal/ds/...", "internal/wire", "internal/ds/geohash", "internal/base/glob", "internal/base/libm", "internal/base/xxh3", "internal/pubsub", "persist/..."}},
