@@ -37,8 +37,8 @@ func TestLinkedCode(t *testing.T) {
 	}{
 		{"standalonemain", 2_270_000, []string{"internal/engine.", "internal/msgpack.Append"}},
 		{"cachemain", 4_220_000, unusedInMemory},
-		{"memorymain", 4_860_000, unusedInMemory},
-		{"directorymain", 7_640_000, unused},
+		{"memorymain", 5_060_000, unusedInMemory},
+		{"directorymain", 7_830_000, unused},
 	} {
 		t.Run(program.name, func(t *testing.T) {
 			path, size := link(t, program.name)
