@@ -40,7 +40,7 @@ func FormatOf(t reflect.Type) Format {
 		return formatOfKind(t)
 	case t == reflect.TypeFor[time.Time]():
 		return Time
-	case t.Kind() == reflect.Struct && t.NumField() > 0 && typeinfo.Msgpack.Of(t).IsInherited:
+	case t.Kind() == reflect.Struct && t.NumField() > 0 && typeinfo.IsInherited(t):
 		return Msgpack
 	}
 	return Binary

@@ -144,6 +144,17 @@ func msgpackMethods(t *Type) {
 	}
 }
 
+var inherited Cache[reflect.Type, bool]
+
+// IsInherited returns Msgpack.Of(t).IsInherited, but does not link the code that describes fields.
+func IsInherited(t reflect.Type) bool {
+	return inherited.Get(t, func(t reflect.Type) bool {
+		described := Type{Go: t, encoding: &Encoding{tag: "msgpack"}}
+		msgpackMethods(&described)
+		return described.IsInherited
+	})
+}
+
 // setWriteOnly notes a marshal method without an unmarshal method. Its result is stored only if it equals the value.
 func (t *Type) setWriteOnly(m Method) {
 	isBytes := t.Go.Kind() == reflect.Slice && t.Go.Elem().Kind() == reflect.Uint8

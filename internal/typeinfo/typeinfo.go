@@ -80,16 +80,28 @@ type Encoding struct {
 	methods func(*Type)
 	field   func(owner reflect.Type, field reflect.StructField, f *Field) usage
 	resolve func(*builder, *Type) // sets Fields, and adds the other decoded names to All
+}
 
-	cache, byKindCache Cache[reflect.Type, *Type]
+// The caches are not fields of an Encoding, because each package that can reach a sync.Map compiles its methods.
+var cache, byKindCache Cache[cacheKey, *Type]
+
+type cacheKey struct {
+	encoding *Encoding
+	typ      reflect.Type
 }
 
 // Of returns the description of t.
-func (e *Encoding) Of(t reflect.Type) *Type { return e.cache.Get(t, e.New) }
+//
+//go:noinline
+func (e *Encoding) Of(t reflect.Type) *Type {
+	return cache.Get(cacheKey{e, t}, func(cacheKey) *Type { return e.New(t) })
+}
 
 // ByKind is like Of, but ignores the methods of t itself.
+//
+//go:noinline
 func (e *Encoding) ByKind(t reflect.Type) *Type {
-	return e.byKindCache.Get(t, func(t reflect.Type) *Type { return e.build(t, true) })
+	return byKindCache.Get(cacheKey{e, t}, func(cacheKey) *Type { return e.build(t, true) })
 }
 
 // New is like Of, but the caller may modify the result.

@@ -268,13 +268,20 @@ func (l *Layout) renamedField(d *Description, n *typeinfo.Type, name []byte) *ty
 	return nil
 }
 
+var laterLayouts typeinfo.Cache[laterKey, *Layout] // the results of WithLaterNames
+
+type laterKey struct {
+	layout  *Layout
+	aliases string
+}
+
 // WithLaterNames returns a layout that has, as aliases, the names which later releases have given the fields of l, or
 // nil if there are none. After a rollback, it lets the type read the records of those releases.
 func (l *Layout) WithLaterNames(d *Description) *Layout {
 	if d == nil || len(d.Aliases) == 0 || l.codec != codecMsgpack || l.presumed {
 		return nil
 	}
-	return l.later.Get(fmt.Sprint(d.Aliases), func(string) (found *Layout) {
+	return laterLayouts.Get(laterKey{l, fmt.Sprint(d.Aliases)}, func(laterKey) (found *Layout) {
 		later := build(l.typ, l.codec)
 
 		// A field can be renamed twice, or within a renamed struct, so one name may lead to another.

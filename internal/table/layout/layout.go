@@ -51,8 +51,6 @@ type Layout struct {
 	kinds   map[string]string // by path; see Description.Fields
 	aliases map[string]string // see Description.Aliases
 	notes   map[string]string // see Description.Notes
-
-	later typeinfo.Cache[string, *Layout] // the results of WithLaterNames, by the text of the aliases
 }
 
 type cacheKey struct{ record, codec reflect.Type }
