@@ -84,7 +84,7 @@ func (t memberType) id() engine.ElemType {
 	if t.text != nil {
 		return engine.ElemType(t.text)
 	}
-	return engine.ElemType(msgpack.TypeID(t.typ))
+	return engine.ElemType(typeinfo.TypeID(t.typ))
 }
 
 // notation returns the notation of members that have the type t and the descriptor d.

@@ -10,7 +10,7 @@ import (
 
 // A plan is what all goroutines may know about a type without a pooled state. It is immutable.
 type plan struct {
-	typ      unsafe.Pointer // see TypeID
+	typ      unsafe.Pointer // see typeinfo.TypeID
 	flat     *record        // nil unless the type is a struct whose fields all have fast paths
 	lossless *record        // flat, or nil if a mode rejects the type
 
@@ -22,13 +22,8 @@ var (
 	recentPlans [256]atomic.Pointer[plan]
 )
 
-// TypeID returns a pointer that identifies t.
-func TypeID(t reflect.Type) unsafe.Pointer {
-	return (*[2]unsafe.Pointer)(unsafe.Pointer(&t))[1] // the data word of the interface
-}
-
 func planFor(t reflect.Type) *plan {
-	id := TypeID(t)
+	id := typeinfo.TypeID(t)
 	recent := &recentPlans[uintptr(id)/32%uintptr(len(recentPlans))]
 	if p := recent.Load(); p != nil && p.typ == id {
 		return p
@@ -40,7 +35,7 @@ func planFor(t reflect.Type) *plan {
 
 func newPlan(t reflect.Type) *plan {
 	root := newState().rootFor(t)
-	p := &plan{typ: TypeID(t), keepsEncoding: root.typ.Losses(typeinfo.Dropped|typeinfo.Untyped).List == nil}
+	p := &plan{typ: typeinfo.TypeID(t), keepsEncoding: root.typ.Losses(typeinfo.Dropped|typeinfo.Untyped).List == nil}
 	if c, ok := root.coder.(*record); ok && c.isFlat {
 		p.flat = c
 	}

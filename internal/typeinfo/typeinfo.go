@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"sync"
 	"time"
+	"unsafe"
 )
 
 // A Method is a kind of marshal method. The zero value stands for none. Tables store these names.
@@ -87,21 +88,26 @@ var cache, byKindCache Cache[cacheKey, *Type]
 
 type cacheKey struct {
 	encoding *Encoding
-	typ      reflect.Type
+	typ      unsafe.Pointer // it is hashed faster than an interface
+}
+
+// TypeID returns a pointer that identifies t.
+func TypeID(t reflect.Type) unsafe.Pointer {
+	return (*[2]unsafe.Pointer)(unsafe.Pointer(&t))[1] // the data word of the interface
 }
 
 // Of returns the description of t.
 //
 //go:noinline
 func (e *Encoding) Of(t reflect.Type) *Type {
-	return cache.Get(cacheKey{e, t}, func(cacheKey) *Type { return e.New(t) })
+	return cache.Get(cacheKey{e, TypeID(t)}, func(cacheKey) *Type { return e.New(t) })
 }
 
 // ByKind is like Of, but ignores the methods of t itself.
 //
 //go:noinline
 func (e *Encoding) ByKind(t reflect.Type) *Type {
-	return byKindCache.Get(cacheKey{e, t}, func(cacheKey) *Type { return e.build(t, true) })
+	return byKindCache.Get(cacheKey{e, TypeID(t)}, func(cacheKey) *Type { return e.build(t, true) })
 }
 
 // New is like Of, but the caller may modify the result.
