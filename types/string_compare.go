@@ -86,7 +86,7 @@ func ifHolds(
 		return false, err
 	}
 	if err != nil || !bytes.Equal(current, old.data) {
-		return false, nil
+		return false, nil //nolint:nilerr // a value of another type is not equal to old
 	}
 	return change(stored) // if this fails too, the key has changed since it was read
 }

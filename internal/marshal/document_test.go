@@ -58,7 +58,7 @@ func TestDocumentRejectsWhatItWouldDrop(t *testing.T) {
 			ID int
 		}{}, "the field Named.ID would be lost because another field has its name"},
 		{struct {
-			Gold int `json:"gold,alias:coins"`
+			Gold int `json:"gold,alias:coins"` //nolint:staticcheck // the option is invalid on purpose
 		}{}, "the field gold has an alias"},
 		{struct{ Done func() }{}, "the field Done "},
 		{withOld[any]{1, map[string]any{"a": []any{&purse{}}}}, "Old: the field cents "},

@@ -278,7 +278,7 @@ func testSpellingsInLargeSet(t *testing.T, s *store.Store) {
 func TestOtherWriterDoesNotStarveTimeMembers(t *testing.T) {
 	server := backend.Redis(t)
 	client := redis.NewClient(&redis.Options{Addr: server.Addrs[0]})
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	defer writers.Wait()
@@ -310,7 +310,7 @@ func TestTimeMembersNeedNoFurtherPermission(t *testing.T) {
 		set := types.NewSet[time.Time](server.Open(t), "times")
 		must(set.Add(t.Context(), noon))
 		client := redis.NewClient(&redis.Options{Addr: server.Addrs[0]})
-		defer client.Close()
+		defer func() { _ = client.Close() }()
 		require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", "default", denied).Err())
 
 		require.False(t, must(set.Contains(t.Context(), noon.Add(1))), denied)
@@ -322,7 +322,7 @@ func TestMembersOfGoRedisAreFound(t *testing.T) {
 	ctx := t.Context()
 	b := backend.Redis(t)
 	client := redis.NewClient(&redis.Options{Addr: b.Addrs[0]})
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	s := b.Open(t)
 
 	grant := grantV1{User: "a&b"}
