@@ -145,7 +145,7 @@ func calls(s *store.Store) ([]call, error) {
 			_, err := posts.Add(ctx, post{key, tags})
 			return err
 		}},
-		{"struct with slice remove from list, missing", 4460, func(key string) error {
+		{"struct with slice remove from list, missing", 4520, func(key string) error {
 			_, err := feed.Remove(ctx, 0, post{key, tags})
 			return err
 		}},
