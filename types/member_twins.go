@@ -44,7 +44,8 @@ func (c spelledCall) run(ctx context.Context, h *command.Target, o *operands, f 
 	attempts := 0
 	mayHaveWritten := false
 	err := h.Transact(txCtx, c.key, false, func(at *command.Target) error {
-		if attempts++; attempts > maxSpelledAttempts {
+		attempts++
+		if attempts > maxSpelledAttempts {
 			abandon()
 			return txCtx.Err()
 		}

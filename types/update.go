@@ -25,7 +25,8 @@ import (
 // With MessagePack or JSON, Update keeps the stored fields that T lacks, such as those of a later release of the
 // program, also in nested structs. An element of a slice keeps them only if it is unchanged, and no equal element was
 // changed or removed. Update erases a field that T omits with the tag "-". In JSON, a value that is not edited keeps its
-// bytes, such as the digits of a large integer in an interface.
+// bytes, such as the digits of a large integer in an interface, unless it is in an edited element that has moved or
+// whose slice has shrunk.
 //
 // Redis: GET, SET with IFEQ and KEEPTTL
 func (s String[T]) Update(ctx context.Context, change func(v *T) error) error {
