@@ -37,7 +37,13 @@ type process struct {
 }
 
 func (p *process) addr() string { return "127.0.0.1:" + p.port }
-func (p *process) freeze()      { _ = p.cmd.Process.Signal(syscall.SIGSTOP) }
+
+// freeze stops the running server. It waits for that, because the signal may reach another thread first, and the server
+// could meanwhile acknowledge a write that it never replicates.
+func (p *process) freeze() {
+	_ = p.cmd.Process.Signal(syscall.SIGSTOP)
+	_, _ = syscall.Wait4(p.cmd.Process.Pid, nil, syscall.WUNTRACED, nil)
+}
 
 func (p *process) kill() {
 	_ = p.cmd.Process.Kill()
