@@ -164,9 +164,9 @@ func Category(t *command.Table, name string) (commands []*command.Named, ok bool
 	return commands, slices.Contains(emptyCategories, name) || slices.Contains(command.AllCategories(), name)
 }
 
-// emptyCategories are the categories of the types of Redis 8 that Reside lacks. They exist so that the rules of such a
-// server load.
-var emptyCategories = []string{"array", "search", "timeseries", "cuckoo", "cms", "topk", "tdigest"}
+// emptyCategories are the categories of the types of Redis 8 and Valkey 9 that Reside lacks. They exist so that the
+// rules of such a server load.
+var emptyCategories = []string{"array", "pathhash", "search", "timeseries", "cuckoo", "cms", "topk", "tdigest"}
 
 // setCommand applies a lower-case rule such as "+get", "-config|set" or "+select|0". The last form allows a command
 // that has no subcommands only with the given first argument.

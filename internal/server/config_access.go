@@ -48,8 +48,8 @@ func AddUser(a *ACL, args []string) error {
 	return nil
 }
 
-// missingCommands lists the commands of Redis and Valkey that Reside lacks.
-var missingCommands = []string{"clusterscan", "commandlog"}
+// missingCommands lists the administrative commands of Redis and Valkey that Reside lacks.
+var missingCommands = []string{"backup", "bless", "clusterscan", "commandlog", "himport", "hotkeys", "trimslots"}
 
 // AddRename applies a rename-command directive of c to a. It ignores missingCommands.
 // Any other unknown command is an error, as it is probably misspelled.

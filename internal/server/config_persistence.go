@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,6 +77,14 @@ func sameConfig(a, b durable.Config) bool {
 // compressionParam is the parameter that turns the compression of snapshots on and off.
 const compressionParam = "rdbcompression"
 
+// compression parses the value of compressionParam. Valkey's names of algorithms all select Reside's own.
+func compression(v string) (string, error) {
+	if slices.Contains([]string{"lzf", "lz4", "zstd"}, strings.ToLower(v)) {
+		return "yes", nil
+	}
+	return boolean(v)
+}
+
 // persistenceParams returns the parameters for snapshots and the log.
 func persistenceParams() []param {
 	const protected = "can't set protected config"
@@ -88,7 +97,7 @@ func persistenceParams() []param {
 		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.persistence.IgnoreSaveErrors }),
 		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.persistence.GrowthPercent }),
 		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.persistence.GrowthMinSize }),
-		storedParam(compressionParam, "yes", boolean),
+		storedParam(compressionParam, "yes", compression),
 		{name: "aof-mapped-tail", get: func(d *draft) string {
 			return yesNo(d.srv.persist == nil || !d.srv.persist.NoMappedTail)
 		}},

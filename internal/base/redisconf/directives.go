@@ -14,18 +14,20 @@ var ignoredDirectives = map[string]string{
 	"Go and the operating system manage threads, memory and sockets": `hz dynamic-hz io-threads* events-per-io-thread
 		prefetch-batch-max-size *cpulist activerehashing activedefrag active-* jemalloc-* disable-thp oom-score-adj*
 		*-lazy-flush maxmemory-eviction-tenacity tcp-backlog max-new-*-per-cycle tls-session-* tls-dh-params-file
-		tls-prefer-server-ciphers hash-seed mptcp repl-mptcp lookahead`,
+		tls-prefer-server-ciphers hash-seed mptcp repl-mptcp lookahead priority-preemptive-poll-interval-us
+		min-*-avoid-copy-reply* forkless-* repl-throttling-enabled`,
 	"Reside uses its own file and transfer formats, and always verifies them": `rdbchecksum rdb-* aof-use-rdb-preamble
 		aof-timestamp-enabled aof-rewrite-incremental-fsync aof-disable-auto-gc sanitize-dump-payload
 		repl-disable-tcp-nodelay repl-diskless-sync-max-replicas replica-full-sync-buffer-limit
 		aof-load-corrupt-tail-max-size dual-channel-replication-enabled list-max-ziplist-entries list-max-ziplist-value
-		lua-replicate-commands`,
+		lua-replicate-commands repl-compression* repl-rdb-channel hash-*-template-* bitmap-default-roaring`,
 	"a replica neither exits on an error nor ignores a disk error": `propagation-error-behavior
 		replica-ignore-disk-write-errors`,
 	"the only command log is the slow log, which slowlog-* configures": `commandlog-*`,
 	missingModule: `search-* ts-* cf-* redisgears_2.*`,
 	"the feature is disabled": `cluster-* tls-cluster enable-module-command enable-protected-configs
-		extended-redis-compatibility availability-zone slot-migration-* rdma-* array-* vset-* key-memory-histograms`,
+		extended-redis-compatibility availability-zone slot-migration-* rdma-* array-* vset-* key-memory-histograms
+		backupdirname backup-sealed-ttl off-cpu-tracking stream-stats hotkeys-* priority-subnets`,
 }
 
 // IgnoreReason returns the reason why the named directive has no effect, or "" if it is not in ignoredDirectives.
@@ -43,6 +45,8 @@ func IgnoreReason(name string) string {
 // limit holds the only supported value of a directive, and the reason why other values are rejected.
 type limit struct{ only, why string }
 
+const oneCertificate = "not supported: the server has one certificate"
+
 // limits lists the directives that must not be ignored, other than the parameters that the server checks.
 var limits = map[string]limit{
 	"loadmodule":               {"", "modules other than those of Redis 8 and Redis Stack are not supported"},
@@ -52,6 +56,14 @@ var limits = map[string]limit{
 	"gopher-enabled":           {"no", "the Gopher protocol is not supported"},
 	"import-mode":              {"no", "not supported: keys expire and are evicted during an import too"},
 	"rdma-port":                {"0", "RDMA is not supported"},
+	"preload-file":             {"", "not supported: move the data to dir, from which a new store imports it"},
+	"maxclients-reserved":      {"0", "not supported: all clients count toward maxclients"},
+	"maxmemory-scripts":        {"0", "not supported: script-memory-limit limits the cached scripts"},
+	"tls-groups":               {"", "not supported: Go chooses the key exchange"},
+	"tls-expected-peer-name":   {"", "not supported: a primary's certificate must have the host name of replicaof"},
+	"tls-alt-cert-file":        {"", oneCertificate},
+	"tls-alt-key-file":         {"", oneCertificate},
+	"tls-alt-key-file-pass":    {"", oneCertificate},
 	"tls-auth-clients-user":    {"off", "not supported: clients must authenticate with AUTH or HELLO"},
 	"tls-auto-reload-interval": {"0", "not supported: without this directive, reside serve reloads changed certificates"},
 }
