@@ -69,6 +69,7 @@ type Snapshot struct {
 	Keys      int64  // number of keys, including expired keys not yet deleted
 	Parts     int    // number of parts; Chunk.Part ranges from 0 to Parts-1
 	Timed     int64  // number of hashes with field TTLs
+	Imports   string // opaque record of the Redis files that the store has imported; a backend may drop it
 }
 
 // Chunk is a piece of a snapshot, typically about 64 KiB.

@@ -48,8 +48,9 @@ type Durability struct {
 	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
 	// ImportFrom names data of a stopped Redis server, as in RedisData("dump.rdb"). Open imports the data atomically if
-	// the store has never been written and no Backup has restored it, so the option can stay set. It then waits until a
-	// Backup has the data. Redis's files are not changed. The default is no import.
+	// the store has never been written and no Backup has restored it, and waits until a Backup has the data. Redis's
+	// files are not changed. Later calls fail with fs.ErrExist unless the files are the imported ones or are gone, as
+	// does a written store that has never imported. The default is no import.
 	ImportFrom ImportSource
 	// Backup copies the store continuously to a bucket, and makes Open restore an empty directory from it. The default
 	// is no backup.

@@ -76,6 +76,11 @@ type AOFReport struct {
 //
 //	import _ "github.com/residedb/reside/store/script"
 func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFReport, error) {
+	return s.importAOF(ctx, path, o, nil)
+}
+
+// importAOF implements ImportAOF. If record is not nil, it is persisted together with data that replaces the store's.
+func (s *Store) importAOF(ctx context.Context, path string, o AOFOptions, record *engine.Imports) (AOFReport, error) {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return AOFReport{}, err
 	}
@@ -99,6 +104,9 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	var counts engine.MergeCounts
 	switch {
 	case err == nil && o.Replace:
+		if record != nil {
+			i.temp.SetImports(*record)
+		}
 		err = durable.Replace(ctx, s.eng, s.manager(), i.temp)
 		counts = countReplaced(i.report.Keys, err)
 	case err == nil:

@@ -11,11 +11,15 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/filetype"
+	"github.com/residedb/reside/internal/persist/redisdata"
 	"github.com/residedb/reside/internal/persist/vfs/dirview"
+	"github.com/residedb/reside/replicate"
 )
 
-// This file imports the data files of a Redis server into a new store, and keeps one from starting empty beside them.
+// This file imports the data files of a Redis server into a new store, and keeps a store from starting beside files
+// that it has not imported.
 
 // An ImportSource names the data that [Open] imports into a new store; see Durability.ImportFrom. The zero value names
 // none. Sources can be compared with ==.
@@ -24,6 +28,7 @@ type ImportSource struct {
 	// The importer needs all commands. As a field, it is linked only into programs that call RedisData.
 	importer interface {
 		load(ctx context.Context, s *Store, path string, progress func(Progress)) error
+		checkImported(ctx context.Context, s *Store, path string) error
 	}
 }
 
@@ -64,16 +69,18 @@ func checkBeforeCreate(dir string, o *Options) error {
 }
 
 // takeOverRedisFiles imports Durability.ImportFrom into a store that has never been written. Without that option, it
-// returns an error if dir has Redis's files.
+// returns an error if dir has Redis's files. For any other store, it checks that the option has had its effect.
 //
 // The test is not whether Open has created the store, because a crash may have interrupted an earlier import.
 func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) error {
-	if !o.usesRedisFiles() || !s.eng.IsNew() {
-		return nil
-	}
 	d := &o.Durability
-	if !d.ImportFrom.isSet() {
+	switch {
+	case !o.usesRedisFiles(), !d.ImportFrom.isSet() && !s.eng.IsNew():
+		return nil
+	case !d.ImportFrom.isSet():
 		return rejectRedisFiles(dir, o)
+	case !s.eng.IsNew():
+		return d.ImportFrom.explain(d.ImportFrom.importer.checkImported(ctx, s, d.ImportFrom.pathIn(dir)))
 	}
 	if err := d.ImportFrom.importer.load(ctx, s, d.ImportFrom.pathIn(dir), d.Progress); err != nil {
 		return d.ImportFrom.explain(err)
@@ -110,12 +117,22 @@ func (redisImporter) load(ctx context.Context, s *Store, path string, progress f
 	if slices.ContainsFunc([]string{".incr.aof", ".base.aof", ".base.rdb"}, hasSuffix) {
 		return errOptions("the file is only a part of an AOF; name its directory instead")
 	}
-	if aof := filetype.NewerAOF(path); aof != "" {
-		return errOptions(fmt.Sprintf("the AOF %q beside it is newer; name that instead, or move it away", aof))
+	sources := filetype.WithAlternatives(path)
+	record, err := redisdata.Record(ctx, sources)
+	if err != nil {
+		return err
 	}
 
 	// An RDB file is also an AOF that has a preamble and no commands.
-	report, err := s.ImportAOF(ctx, path, AOFOptions{Replace: true, Progress: progress})
+	options := AOFOptions{Replace: true, Progress: progress}
+	err = redisdata.CheckCurrent(ctx, sources, s.eng.Databases(), func(e *engine.Engine, source string) error {
+		_, err := newStore(e, replicate.Backlog{}).ImportAOF(ctx, source, options)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	report, err := s.importAOF(ctx, path, options, &record)
 	if err != nil {
 		return err
 	}
@@ -124,6 +141,16 @@ func (redisImporter) load(ctx context.Context, s *Store, path string, progress f
 	s.eng.Log().Emit("import", slog.LevelInfo, "Redis's data imported",
 		"file", path, "keys", report.Keys, "incomplete_tail", report.Cut != nil)
 	return nil
+}
+
+// checkImported returns an error unless s has imported the data at path. That may have been removed since.
+func (redisImporter) checkImported(ctx context.Context, s *Store, path string) error {
+	err := redisdata.CheckImported(ctx, s.eng, s.manager().Dir, filetype.WithAlternatives(path))
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("%w; to keep the store's data, remove the option; to import Redis's data, use a new directory "+
+		"and, for a backup, a new bucket", err)
 }
 
 // rejectRedisFiles returns an error if dir has data files of Redis.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -117,23 +116,6 @@ func TestImportRejectsPartOfAOF(t *testing.T) {
 	for _, part := range []string{"aofs/a.aof.1.incr.aof", "aofs/a.aof.1.base.rdb"} {
 		_, err := store.Open(dirWith(t, files), store.Options{Durability: store.Durability{ImportFrom: store.RedisData(part)}})
 		require.ErrorContains(t, err, "only a part of an AOF")
-	}
-}
-
-func TestImportRejectsDumpOlderThanAOF(t *testing.T) {
-	dirs := redisDirs(t)
-	for _, aof := range []string{"aofs", "appendonly.aof"} {
-		files := dirs[aof]
-		files["dump.rdb"] = dirs["dump.rdb"]["dump.rdb"]
-		dir := dirWith(t, files)
-		dump := filepath.Join(dir, "dump.rdb")
-		d := store.Durability{ImportFrom: store.RedisData("dump.rdb")}
-		require.NoError(t, os.Chtimes(dump, time.Time{}, time.Now().Add(-time.Hour)))
-		_, err := store.Open(dir, store.Options{Durability: d})
-		require.ErrorContains(t, err, `the AOF "`+aof+`" beside it is newer`)
-
-		require.NoError(t, os.Chtimes(dump, time.Time{}, time.Now())) // as after SHUTDOWN SAVE
-		require.Equal(t, []string{"k"}, keysIn(t, dir, d))
 	}
 }
 

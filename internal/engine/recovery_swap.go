@@ -111,6 +111,7 @@ func (e *Engine) swapData(ctx context.Context, src *Engine, getPosition func(*Tx
 		e.counts[db].Store(src.counts[db].Swap(0))
 	}
 	e.libraries.Store(src.libraries.Load())
+	e.SetImports(e.Imports().With(src.Imports())) // a store must still start beside the files that it has imported
 	moved := src.Memory()
 	src.addMemory(-moved)
 	e.addMemory(moved - e.Memory())

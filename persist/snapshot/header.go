@@ -22,6 +22,7 @@ type header struct {
 	Parts     int64  `msgpack:"parts"`
 	Creator   string `msgpack:"creator"`
 	Timed     int64  `msgpack:"timed,omitempty"`
+	Imports   string `msgpack:"imports,omitempty"`
 }
 
 // ErrInvalid is returned when snapshot metadata or a chunk is invalid: a part is out of range, a count is negative,
@@ -41,6 +42,7 @@ func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 		Parts:     int64(about.Parts),
 		Creator:   creator,
 		Timed:     about.Timed,
+		Imports:   about.Imports,
 	}
 	if why := h.validate(); why != "" {
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, why)
@@ -92,5 +94,6 @@ func (h *header) about() persist.Snapshot {
 		Keys:      h.Keys,
 		Parts:     int(h.Parts),
 		Timed:     h.Timed,
+		Imports:   h.Imports,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,11 +19,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/durable"
 	"github.com/residedb/reside/internal/persist/filetype"
+	"github.com/residedb/reside/internal/persist/redisdata"
 	"github.com/residedb/reside/store"
 )
 
 // openOrImport opens the store. If that has never been written, it imports the data files that Redis left in the
-// directory, without modifying them. It prints a notice for each file that it does not read.
+// directory, without modifying them. Otherwise it fails beside any that the store has not imported.
 func (p *Plan) openOrImport(ctx context.Context) (*store.Store, error) {
 	if _, err := os.ReadDir(p.Dir); errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("cannot read the data directory: %w; check its owner and mode", err)
@@ -92,6 +94,9 @@ func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, er
 		return nil, err
 	}
 	if !bridge.Engine(st).IsNew() {
+		if err := p.checkImported(ctx, st, paths); err != nil {
+			return nil, errors.Join(err, st.Close())
+		}
 		for _, path := range paths {
 			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
 		}
@@ -111,6 +116,31 @@ func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, er
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
+}
+
+// checkImported returns an error unless st has imported the files of Redis at paths.
+func (p *Plan) checkImported(ctx context.Context, st *store.Store, paths []string) error {
+	if p.Store.Follower { // it gets its data from the primary, which may still be writing these files
+		return nil
+	}
+	if err := redisdata.CheckImported(ctx, bridge.Engine(st), p.Dir, paths); err != nil {
+		return fmt.Errorf("%w; to keep the store's data, move Redis's dump and AOF out of the directory; to import "+
+			"them, use a new dir and, for a backup, a new backup-to", err)
+	}
+	return nil
+}
+
+// checkCurrent returns an error unless the first of the files of Redis at paths is the current one. The configuration
+// does not show that, because Redis may have had another value of appendonly.
+func (p *Plan) checkCurrent(ctx context.Context, paths []string) error {
+	if p.Store.Follower { // see checkImported
+		return nil
+	}
+	return redisdata.CheckCurrent(ctx, paths, p.Store.Databases, func(e *engine.Engine, path string) error {
+		var o store.Options
+		bridge.OptionsOf(&o).Engine = e
+		return p.read(ctx, &console.Console{Err: io.Discard}, store.New(o), path)
+	})
 }
 
 // replaceData atomically moves the data of imported into st, and returns st. It closes imported, and after an error st.
@@ -159,28 +189,36 @@ func (p *Plan) redisFiles() (paths []string) {
 
 // importFirst returns a store in memory with the data of the first of paths.
 func (p *Plan) importFirst(ctx context.Context, paths []string) (*store.Store, error) {
+	record, err := redisdata.Record(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.checkCurrent(ctx, paths); err != nil {
+		return nil, err
+	}
 	for _, path := range paths[1:] {
-		// Redis may have had appendonly on its command line, and a later start could not import the missing writes.
-		if !p.states("appendonly") && filetype.IsNewer(path, paths[0]) {
-			return nil, console.Usagef(`%s is newer than %s; set "appendonly yes" to import the AOF, or move it away to `+
-				"import the dump", path, paths[0])
-		}
 		p.console.Notef("%s is not read: %s takes precedence", path, paths[0])
 	}
+
 	writable := p.Store
 	writable.Follower = false
 	writable.Durability = store.Durability{}
 	s := store.New(writable)
+	if err := p.read(ctx, p.console, s, paths[0]); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	bridge.Engine(s).SetImports(record)
+	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), paths[0])
+	return s, nil
+}
 
+// read imports the file of Redis at path into the empty store s, and prints its notices to con.
+func (p *Plan) read(ctx context.Context, con *console.Console, s *store.Store, path string) error {
 	// Redis logs some commands as they were sent, so their results depend on these settings.
 	bridge.Engine(s).Configure(func(c *engine.Config) {
 		c.Bloom = p.engine.Bloom
 		c.Limits = p.engine.Limits
 	})
-	o := dump.Options{Console: p.console, Strict: !p.loadTruncated, Skip: p.skip}
-	if err := o.Read(ctx, s, paths[0]); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), paths[0])
-	return s, nil
+	o := dump.Options{Console: con, Strict: !p.loadTruncated, Skip: p.skip}
+	return o.Read(ctx, s, path)
 }

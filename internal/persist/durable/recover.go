@@ -88,6 +88,7 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 		return fmt.Errorf("%w: the snapshot has %d databases, but the store has only %d; increase Options.Databases",
 			engine.ErrDB, about.Databases, e.Databases())
 	}
+	e.SetImports(importsOf(about))
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

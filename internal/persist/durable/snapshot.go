@@ -69,9 +69,11 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 	// The history ID and the replication offset are read while the store is locked. With an offset that did not match
 	// the data, a replica that restarts from this snapshot would skip or repeat commands.
 	var history string
+	var imports engine.Imports
 	replInfo := t.replInfo
 	snap, cutErr := t.eng.Snapshot(ctx, func(tx *engine.Tx) {
 		history = t.onSnapshot(tx)
+		imports = t.eng.Imports()
 		if t.withReplInfo {
 			replInfo = tx.ReplInfo()
 		}
@@ -90,6 +92,7 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 		Keys:      snap.Keys,
 		Parts:     snap.Parts(),
 		Timed:     snap.FieldTTLHashes,
+		Imports:   encodeImports(imports),
 	}
 	t.counts.total.Store(snap.Keys)
 

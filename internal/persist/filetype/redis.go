@@ -2,12 +2,10 @@ package filetype
 
 import (
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 )
 
 // RedisFiles returns the sorted names of the RDB files and the AOFs in dir. An AOF is a single file, or the directory or
@@ -20,38 +18,28 @@ func RedisFiles(dir string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !isRedisData(filepath.Join(dir, name)) })
 }
 
-// NewerAOF returns the name of an AOF that is beside the RDB file at path and is newer, or "" if there is none.
-func NewerAOF(path string) string {
-	if !hasRDBHeader(path) || strings.HasSuffix(path, ".aof") { // an AOF may begin with an RDB preamble
-		return ""
+// WithAlternatives returns path, followed by the paths of the other data from which Redis could have started: the AOFs
+// beside a dump, or the dumps beside an AOF. Other data of the same kind is taken to be a backup.
+func WithAlternatives(path string) []string {
+	paths := []string{path}
+	dir := filepath.Dir(filepath.Clean(path))
+	if isManifest(path) {
+		dir = filepath.Dir(dir)
 	}
-	dir := filepath.Dir(path)
 	for _, name := range RedisFiles(dir) {
 		other := filepath.Join(dir, name)
-		isAOF := strings.HasSuffix(name, ".aof") || isManifest(name) || slices.ContainsFunc(namesIn(other), isAOFPart)
-		if isAOF && IsNewer(other, path) {
-			return name
+		isUnfinished := strings.HasPrefix(name, "temp-") // Redis was stopped while it wrote the file
+		if IsDump(other) != IsDump(path) && !isUnfinished {
+			paths = append(paths, other)
 		}
 	}
-	return ""
+	return paths
 }
 
-// IsNewer reports whether the RDB file or the AOF at path was modified more than a second after the one at other.
-func IsNewer(path, other string) bool { return lastChange(path).Sub(lastChange(other)) > time.Second }
-
-// lastChange returns the latest modification time of the file at path, or of the files in that directory.
-func lastChange(path string) (latest time.Time) {
-	if filepath.Ext(path) == ".manifest" {
-		path = filepath.Dir(path)
-	}
-	path, _ = filepath.EvalSymlinks(path) // the import reports a broken link
-	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil && !info.IsDir() && info.ModTime().After(latest) {
-			latest = info.ModTime()
-		}
-		return nil
-	})
-	return latest
+// IsDump reports whether path names an RDB file and not an AOF, which may begin like one. The file need not exist.
+func IsDump(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".rdb" || (ext != ".aof" && hasRDBHeader(path))
 }
 
 func namesIn(dir string) (names []string) {

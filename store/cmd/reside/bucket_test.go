@@ -145,12 +145,11 @@ func TestServeDuringAnOutageOfTheBucket(t *testing.T) {
 
 func TestServeImportsOnlyWithoutABackup(t *testing.T) {
 	sh := newBucketShell(t)
-	sh.write("first/appendonly.aof", commands("SET k stale"))
-	sh.write("current.aof", commands("SET k imported"))
-	sh.ok("convert current.aof first/dump.rdb")
+	sh.write("first/appendonly.aof", commands("SET k imported"))
+	sh.ok("convert first/appendonly.aof first/dump.rdb")
 	s := sh.serve("--dir first" + toBucket)
-	require.Equal(t, `"imported"`, s.do("GET k"), "backup-to must not change which file Redis would load")
-	s.stop(syscall.SIGTERM)
+	require.Equal(t, `"imported"`, s.do("GET k"))
+	require.Regexp(t, "took over .*dump.rdb", s.stop(syscall.SIGTERM), "backup-to must not change which file Redis would load")
 	sh.ok("past bucket newest")
 	require.Equal(t, "imported\n", sh.ok("get newest k"))
 

@@ -138,8 +138,9 @@ func TestServeRefuses(t *testing.T) {
 		"rename-command GET": "rename-command: requires", "user ada on >s3cret +nothing": "user: rule",
 		"aclfile none": "aclfile: read ACL file", "tls-ciphers HIGH": "tls-ciphers: not supported",
 		"cluster-enabled yes": "cluster-enabled: joining a Redis Cluster is not supported; for shards with failover, run reside-cluster",
-		"loadmodule a.so":     "loadmodule: modules",
-		"requirepas s3cret":   "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
+		"preload-file rdb:a":  "preload-file: not supported", "tls-expected-peer-name a": "tls-expected-peer-name: not supported",
+		"loadmodule a.so":   "loadmodule: modules",
+		"requirepas s3cret": "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
 		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: must be a number", "save 1": "save:", "replicaof a:1": "replicaof: must be a host",
 		"include redis.conf": "include: include cycle", "include none": "include: open none", "tls-port 1": "tls-port: requires",
 		"locale-collate de_DE": "locale-collate: Invalid locale", "requirepass": "requirepass: missing value",
@@ -156,6 +157,7 @@ func TestServeRefuses(t *testing.T) {
 func TestServeTakesOverFromRedis(t *testing.T) {
 	sh := newShell(t)
 	sh.writeRedisData("no", "yes")
+	require.NoError(t, errors.Join(os.RemoveAll(sh.path("no/appendonlydir")), os.Remove(sh.path("yes/dump.rdb"))))
 	whole := sh.read("no/dump.rdb")
 	sh.write("no/dump.rdb", whole[:len(whole)-20])
 	before := sh.files("no")
@@ -167,29 +169,56 @@ func TestServeTakesOverFromRedis(t *testing.T) {
 		s := sh.serve("--dir " + dir + " --appendonly " + dir)
 		require.Equal(t, keys, s.do("DBSIZE"))
 		s.do("FLUSHALL")
-		require.Regexp(t, "is not read.*\ntook over", s.stop(syscall.SIGTERM))
+		require.Contains(t, s.stop(syscall.SIGTERM), "took over")
 		s = sh.serve("--dir " + dir)
 		require.Equal(t, ":0", s.do("DBSIZE"))
-		require.Equal(t, 2, strings.Count(s.stop(syscall.SIGTERM), "is not read"))
+		require.Contains(t, s.stop(syscall.SIGTERM), "is not read")
 		require.Subset(t, sh.files(dir), before)
 	}
+}
+
+func TestServeRefusesDataThatItHasNotImported(t *testing.T) {
+	sh := newShell(t)
+	sh.writeRedisData("final")
+	sh.ok("convert final/appendonlydir final.rdb")
+	sh.write("final/dump.rdb", sh.read("final.rdb")) // as after SHUTDOWN SAVE
+	s := sh.serve("--dir final")
+	require.Equal(t, ":8", s.do("DBSIZE"))
+	require.Regexp(t, "is not read.*\ntook over", s.stop(syscall.SIGTERM))
+	require.Equal(t, 2, strings.Count(sh.serve("--dir final").stop(syscall.SIGTERM), "is not read"))
+
+	// The restored store has the record of the import too.
+	sh.ok("backup final final.backup")
+	sh.ok("restore final.backup restored")
+	sh.write("restored/dump.rdb", sh.read("final.rdb"))
+	sh.serve("--dir restored").stop(syscall.SIGTERM)
+
+	sh.writeRedisData("other")
+	for _, dir := range []string{"final", "restored"} {
+		sh.write(dir+"/dump.rdb", sh.read("other/dump.rdb"))
+		sh.requireOutput(exitFailure, "serve --port 0 --unixsocket s --dir "+dir, "is not the data that the store has imported")
+	}
+	sh.serve("--dir final --replicaof 127.0.0.1 0").stop(syscall.SIGTERM)
+
+	s = sh.serve("--dir written")
+	s.do("SET k v")
+	s.stop(syscall.SIGTERM)
+	sh.write("written/dump.rdb", sh.read("final.rdb"))
+	sh.requireOutput(exitFailure, "serve --port 0 --unixsocket s --dir written", "has never imported")
 }
 
 func TestServeDoesNotStartEmptyBesideRedis(t *testing.T) {
 	sh := newShell(t)
 	sh.writeRedisData("yes")
 	dump := sh.read("yes/dump.rdb")
-	require.NoError(t, os.Chtimes(sh.path("yes/dump.rdb"), time.Time{}, time.Now().Add(-time.Hour)))
-	sh.requireOutput(exitUsage, "serve --dir yes --port 0 --unixsocket s", "is newer than")
-	require.NoError(t, os.Chtimes(sh.path("yes/dump.rdb"), time.Time{}, time.Now()))
-	s := sh.serve("--dir yes")
-	require.Equal(t, ":7", s.do("DBSIZE"), "without appendonly, Redis would load the dump")
-	s.stop(syscall.SIGTERM)
+	for _, flags := range []string{"", " --appendonly no", " --appendonly yes"} {
+		sh.requireOutput(exitFailure, "serve --dir yes --port 0 --unixsocket s"+flags, "hold different data")
+	}
 
 	sh.write("app.rdb", dump)
 	sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s", "name it with dbfilename")
 	sh.serve("--dbfilename other.rdb").stop(syscall.SIGTERM)
-	s = sh.serve("--dbfilename app.rdb")
+	s := sh.serve("--dbfilename app.rdb")
 	require.Equal(t, ":7", s.do("DBSIZE"), "a store that has never been written must import the file")
 	s.stop(syscall.SIGKILL)
 	require.Len(t, strings.Fields(sh.ok("keys .")), 7)
@@ -283,6 +312,7 @@ func TestScriptsLogOnlyIfAsked(t *testing.T) {
 func TestServeFromADumpInMemory(t *testing.T) {
 	sh := newShell(t)
 	sh.writeRedisData(".")
+	require.NoError(t, os.RemoveAll(sh.path("appendonlydir")))
 	sh.write("redis.conf", "save \"\"\nlog-scripts yes\ndatabases 20\nlogfile log\n")
 	s := sh.serve("redis.conf")
 	require.Equal(t, ":7", s.do("DBSIZE"))

@@ -1,0 +1,43 @@
+package exchange
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store"
+)
+
+// TestImportFromAcceptsDumpAndAOFOfOneMoment checks that Open finds the two files of a real server equal.
+func TestImportFromAcceptsDumpAndAOFOfOneMoment(t *testing.T) {
+	for _, name := range testenv.Long([]string{"redis-7.2", "redis-8.8", "redis-8.12", "valkey-9.2"}, []string{"redis-7.2"}) {
+		t.Run(name, func(t *testing.T) {
+			own := t.TempDir()
+			redis := oracle.NodeAt(t, oracle.StartOther(t, name, "--dir", own, "--appendonly", "yes", "--appendfsync", "always"))
+			for _, command := range []string{
+				"SET session a EX 1000", "INCRBYFLOAT sum 0.1", "SADD set 1 2 3", "SPOP set", "PFADD visitors a b", "PFCOUNT visitors",
+				"XADD jobs * f 1", "XADD jobs * f 2", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g ada COUNT 1 STREAMS jobs >",
+				"XREADGROUP GROUP g bob NOACK STREAMS jobs >", "XREADGROUP GROUP g eve STREAMS jobs >", "SAVE",
+			} {
+				redis.Must(command)
+			}
+			open := func() error {
+				dir := filepath.Join(t.TempDir(), "data")
+				require.NoError(t, os.CopyFS(dir, os.DirFS(own)))
+				s, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: store.RedisData("dump.rdb")}})
+				if err != nil {
+					return err
+				}
+				return s.Close()
+			}
+			require.NoError(t, open())
+			redis.Must("EXPIRE session 2000")
+			require.ErrorIs(t, open(), fs.ErrExist)
+		})
+	}
+}
