@@ -46,13 +46,16 @@ func New(o Options) (client, server *Conn) {
 type Conn struct {
 	in, out       *halfPipe
 	local, remote net.Addr
-	closed        atomic.Bool
+	closed        atomic.Bool // Close has begun; a second call can return before in and out are closed
 	discarded     atomic.Bool // a write has been discarded, because the other end is closed
 }
 
 // Read reads data that the other end has written, blocking until at least one byte is available. After the other
 // end is closed, it returns the remaining data and then io.EOF.
 func (c *Conn) Read(p []byte) (int, error) {
+	if c.closed.Load() {
+		return 0, c.wrap("read", net.ErrClosed)
+	}
 	n, err := c.in.read(p)
 	return n, c.wrap("read", err)
 }
@@ -60,6 +63,9 @@ func (c *Conn) Read(p []byte) (int, error) {
 // Write writes all of p, blocking only while the buffer of unread data is at its limit. It fails with
 // io.ErrClosedPipe if the other end is closed. Concurrent writes are not interleaved.
 func (c *Conn) Write(p []byte) (int, error) {
+	if c.closed.Load() {
+		return 0, c.wrap("write", net.ErrClosed)
+	}
 	n, err := c.out.write(p)
 
 	// As on TCP, one write succeeds after the server has closed, so that a rejected client goes on to read the reason.
@@ -71,6 +77,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 // TryWrite writes as much of p as it can without blocking, which may be nothing.
 func (c *Conn) TryWrite(p []byte) (int, error) {
+	if c.closed.Load() {
+		return 0, c.wrap("write", net.ErrClosed)
+	}
 	n, err := c.out.tryWrite(p)
 	return n, c.wrap("write", err)
 }

@@ -271,3 +271,19 @@ func TestBidirectionalTransfer(t *testing.T) {
 		wg.Wait()
 	}
 }
+
+// TestCallsFailWhileAnotherCloseRuns checks what rueidis relies on to stop its writer.
+func TestCallsFailWhileAnotherCloseRuns(t *testing.T) {
+	client, server := New(Options{})
+	_, err := server.Write([]byte("unread"))
+	require.NoError(t, err)
+	client.closed.Store(true) // the first step of Close
+	require.ErrorIs(t, client.Close(), net.ErrClosed)
+
+	_, err = client.Write([]byte("PING"))
+	require.ErrorIs(t, err, net.ErrClosed)
+	_, err = client.TryWrite([]byte("PING"))
+	require.ErrorIs(t, err, net.ErrClosed)
+	_, err = client.Read(make([]byte, 1))
+	require.ErrorIs(t, err, net.ErrClosed)
+}
