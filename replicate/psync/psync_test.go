@@ -189,7 +189,10 @@ var noContent = regexp.MustCompile(`(pubsub|server|connection|random)[^/]*$`)
 
 // skippedScripts lists the scripts to skip on particular servers. Redis 6.0 loops on random picks from a small set
 // and accepts expiration times that overflow. Valkey has a different HSETEX.
-var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 string.script": true, "valkey-9.1 hash_8.0.script": true}
+var skippedScripts = map[string]bool{
+	"redis-6.0 set.script": true, "redis-6.0 string.script": true,
+	"valkey-9.1 hash_8.0.script": true, "valkey-9.2 hash_8.0.script": true,
+}
 
 // TestCopyOfEveryCommand runs the command scripts on a real server and checks that the copy is equal after each
 // script, for both the initial snapshot and the stream.

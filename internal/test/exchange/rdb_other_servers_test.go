@@ -80,7 +80,10 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 // TestLoadFromOtherServers checks that a store loads files saved by other Redis and Valkey versions.
 func TestLoadFromOtherServers(t *testing.T) {
 	testenv.Slow(t)
-	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "redis-8.6": 13, "redis-8.8": 14, "valkey-8.1": 11, "valkey-9.1": 80}
+	versions := map[string]int{
+		"redis-6.0": 9, "redis-8.0": 12, "redis-8.6": 13, "redis-8.8": 14, "redis-8.10": 15, "redis-8.12": 17,
+		"valkey-8.1": 11, "valkey-9.1": 80, "valkey-9.2": 81,
+	}
 	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		for _, compress := range testenv.Long([]string{"no", "yes"}, []string{"yes"}) {
 			t.Run(name+", rdbcompression "+compress, func(t *testing.T) {
@@ -121,7 +124,10 @@ func TestPayloadExchangeWithOtherServers(t *testing.T) {
 				"redis-8.0":  {{own, other}, {other, own}},
 				"redis-8.6":  {{own, other}, {other, own}},
 				"redis-8.8":  {{own, other}, {other, own}},
+				"redis-8.10": {{own, other}, {other, own}},
+				"redis-8.12": {{own, other}, {other, own}},
 				"valkey-9.1": {{other, own}}, // Valkey does not accept Redis's field TTL payloads either
+				"valkey-9.2": {{other, own}},
 			}
 			for _, c := range directions[name] {
 				do(t, c.from, "FLUSHALL")

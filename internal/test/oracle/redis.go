@@ -24,7 +24,10 @@ func StartRedis(t testing.TB, args ...string) (addr string) {
 // OtherVersions returns the names of the additional Redis and Valkey versions with which Reside exchanges data.
 // .ci/servers fetches them.
 func OtherVersions() []string {
-	return []string{"redis-6.0", "redis-8.0", "redis-8.6", "redis-8.8", "valkey-8.1", "valkey-9.1"}
+	return []string{
+		"redis-6.0", "redis-8.0", "redis-8.6", "redis-8.8", "redis-8.10", "redis-8.12",
+		"valkey-8.1", "valkey-9.1", "valkey-9.2",
+	}
 }
 
 // StartOther is like StartRedis for a server that .ci/servers fetches. If that server is missing, the test is skipped
