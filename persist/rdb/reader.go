@@ -11,7 +11,9 @@ import (
 // It is not safe for concurrent use.
 //
 // A Reader holds in memory the longest string in the file (packed collections are usually a few kilobytes at most)
-// and one chunk per part, but never more than twice the bytes it has read.
+// and one chunk per part, but never more than twice the bytes it has read. For a compressed file, that refers to the
+// decompressed bytes. A Reader also holds all hash templates, and the current Roaring bitmap as a string. Templates and
+// bitmaps together may expand to 512 MiB plus 1,024 times the bytes read; more is an *UnsupportedError.
 type Reader rdbfile.Reader
 
 // NewReader reads the header and aux fields of an RDB file and returns a Reader for the rest. It returns a

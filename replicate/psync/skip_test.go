@@ -194,12 +194,12 @@ func TestNewerSnapshotIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	var log oracle.LogBuffer
 	s := store.New(store.Options{Follower: true, Logger: log.Logger()})
-	require.Error(t, followRecording(t, s, fullSyncReply("REDIS0015", "\x00\x01k\x011"), nil))
+	require.Error(t, followRecording(t, s, fullSyncReply("REDIS0018", "\x00\x01k\x011"), nil))
 	require.EqualValues(t, 100, psync.StatusOf(s).Offset)
-	require.Error(t, followRecording(t, s, fullSyncReply("REDIS0016", "\x63"), nil))
+	require.Error(t, followRecording(t, s, fullSyncReply("REDIS0019", "\x63"), nil))
 	require.NoError(t, s.Close())
-	require.Equal(t, 1, log.Count(`newer version than Reside knows" version=15`))
-	require.Contains(t, log.String(), "RDB version 16, with the unknown value type or opcode 99")
+	require.Equal(t, 1, log.Count(`newer version than Reside knows" version=18`))
+	require.Contains(t, log.String(), "RDB version 19, with the unknown value type or opcode 99")
 }
 
 func TestIndexDefinitionNeedsNoResync(t *testing.T) {

@@ -108,7 +108,7 @@ func (o *Options) readFile(ctx context.Context, s *store.Store, name string) err
 		return err
 	case string(begin) == "RSNAP\n":
 		return s.Restore(ctx, in)
-	case bytes.HasPrefix(begin, []byte("REDIS")), string(begin) == "VALKEY":
+	case rdbfile.Begins(begin):
 		err := o.importDump(ctx, s, in)
 		if at := new(persist.CorruptionError); errors.As(err, &at) && hasCommandAt(name, at.Offset) {
 			return o.rereadAsLog(ctx, s, name)

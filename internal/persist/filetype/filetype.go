@@ -14,6 +14,7 @@ func Detect(head []byte) string {
 		{"PK\x03\x04", "a zip archive"},
 		{"REDIS", "a Redis RDB file"},
 		{"VALKEY", "a Valkey RDB file"},
+		{"VCS\x01", "a compressed Valkey RDB file"},
 		{"*", "an append-only file (AOF) or RESP commands"},
 		{"RSNAP\n", "a Reside snapshot or backup"},
 		{"\x00\x00\x00\x00\x00\x00\x00\x00\x00", "zero-filled, possibly after a crash"},

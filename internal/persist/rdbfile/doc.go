@@ -9,8 +9,9 @@
 //	+---------+------+------+--------+-----+-----+----------+-----+-----+-------+
 //
 // A Valkey 9 file starts with "VALKEY" and 080 instead, and has its own encoding for hashes with field TTLs.
+// Valkey can also compress the whole file; see compressed.go. Offsets then count the decompressed bytes.
 //
-// Every item starts with one byte. Values from 243 up are opcodes, which appear between keys or apply to the next
+// Every item starts with one byte. Values from 241 up are opcodes, which appear between keys or apply to the next
 // key. Most lower values give the type of a key's value:
 //
 //	250 name value      aux field: file metadata
@@ -23,6 +24,9 @@
 //	247 ...             module aux data: not supported
 //	243 n ...           Redis: metadata that modules have attached to the next key: not supported
 //	243 string n n n... Valkey: slots that the node was importing: not supported
+//	242 n n string...   Redis: field names that hashes share; see template.go
+//	242 ...             Valkey: a command, sent only to replicas that ask for it: not supported
+//	241                 Redis: the next key is never evicted: only reported
 //	type key value      a key
 //	255                 end of file
 //
@@ -60,7 +64,8 @@
 // Large collections are read and written in chunks of about 64 KiB. A key must be contiguous in the file, so while
 // one part of a snapshot is in the middle of a key, the other parts wait. The Writer buffers a whole value only for
 // lists that the Reader took from a Redis file, since their length is not known in advance. The Reader holds a JSON
-// document or a Bloom filter whole.
+// document, a Bloom filter or a Roaring bitmap whole, and all hash templates. Bitmaps and templates together may expand
+// to 512 MiB plus 1,024 times the bytes read.
 //
 // # Performance
 //

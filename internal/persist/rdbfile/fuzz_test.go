@@ -48,18 +48,27 @@ func FuzzPayload(f *testing.F) {
 	for _, p := range valkeyPayloads {
 		f.Add([]byte(p), true)
 	}
+	for p := range currentPayloads {
+		f.Add([]byte(p), false)
+	}
 	f.Add([]byte("\x10\x12\x12\x00\x00\x00\x04\x00\x81f\x02\x85v\x02m\x80\x02\x06\x01\xff"), false) // the last element has no length
 	f.Fuzz(func(t *testing.T, body []byte, valkey bool) {
 		version := uint16(firstVersion)
 		if valkey {
 			version = valkeyVersion
 		}
-		v, err := ReadPayload(appendFoot(slices.Clip(body), 0, version))
+		p, err := openPayload(appendFoot(slices.Clip(body), 0, version))
+		require.NoError(t, err)
+		p.in.maxString = testMaxString
+		v, err := p.value()
+		if errors.Is(err, persist.ErrTooLong) {
+			return
+		}
 		if err != nil {
 			require.True(t, errors.Is(err, persist.ErrCorrupt) || errors.Is(err, ErrUnsupported), "%v", err)
 			return
 		}
-		require.LessOrEqual(t, len(bytes.Join(v.Elements, nil)), 100*len(body)+100)
+		require.LessOrEqual(t, len(bytes.Join(v.Elements, nil)), 100*len(body)+100+int(p.in.expanded))
 		b, err := AppendPayload(nil, v)
 		require.NoError(t, err)
 		again, err := ReadPayload(b)
@@ -82,15 +91,21 @@ func FuzzReader(f *testing.F) {
 		all = append(append(all, p[0], 1, byte('a'+i)), p[1:]...)
 	}
 	f.Add(append(all, opEOF))
-	f.Add([]byte("REDIS0015" + keyMetaOf("user", false) + "\x00\x01k\x01v\x63\xff"))
+	f.Add([]byte("REDIS0018" + keyMetaOf("user", false) + "\x00\x01k\x01v\x63\xff"))
 	f.Add([]byte("REDIS0003\xfe\x00\xfd\x00\x00\x00\x60\x00\x01k\x01v\xff"))
 	f.Add([]byte("REDIS0012\xfe\x00k\x05\x00\x01k\x01v\xff"))
 	for _, p := range valkeyPayloads {
 		f.Add([]byte("VALKEY080\xf3\x03job\x01\x00\x40\xff\xfe\x00" + p[:1] + "\x01k" + p[1:] + "\xff"))
 	}
+	for p := range currentPayloads {
+		f.Add([]byte("REDIS0017\xf1" + named("k", p) + "\xff"))
+	}
+	f.Add([]byte("REDIS0017" + template5 + named("a", "\x20\x05\x01v\x01w") + named("b", "\x1e"+listpackOf("5", "v", "w")) +
+		named("c", "\x23"+noTime+"\x01\x01\x01a") + "\xff"))
+	f.Add([]byte("VALKEY081" + named("k", "\x17\x01\x01p\x01\x01f\x01v") + "\xff"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = binary.LittleEndian.AppendUint64(slices.Clip(b), crcUpdate(0, b))
-		chunks, report, err := readAll(b, Options{Skip: true, Parts: 4})
+		chunks, report, err := readSmall(b, Options{Skip: true, Parts: 4})
 		if err != nil {
 			require.Empty(t, report.Version)
 			return
@@ -112,10 +127,23 @@ func FuzzReader(f *testing.F) {
 
 // readAll returns the chunks of the file b. The report is empty on error.
 func readAll(b []byte, o Options) (chunks []persist.Chunk, report Report, err error) {
+	return readLimited(b, o, effect.MaxLegacyString)
+}
+
+// testMaxString is a limit for strings at which tests can afford to expand bitmaps.
+const testMaxString = 1 << 20
+
+// readSmall is like readAll with the limit testMaxString.
+func readSmall(b []byte, o Options) ([]persist.Chunk, Report, error) {
+	return readLimited(b, o, testMaxString)
+}
+
+func readLimited(b []byte, o Options, maxString uint64) (chunks []persist.Chunk, report Report, err error) {
 	r, err := NewReader(bytes.NewReader(b), o)
 	if err != nil {
 		return nil, report, err
 	}
+	r.in.maxString = min(r.in.maxString, maxString)
 	for {
 		c, err := r.Next()
 		switch {

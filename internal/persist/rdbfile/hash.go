@@ -17,6 +17,11 @@ var hashType = dataType{
 		typeHashTimed:    timed{counted(timedField), true},
 		typeHashTimed2:   timed{packed{walkListpack, 3, packedTimedField}, true},
 		typeHashValkey:   timed{counted(valkeyField), false},
+
+		typeHashNamedListpack: templated{inline: true, packed: true},
+		typeHashRefListpack:   templated{packed: true},
+		typeHashNamed:         templated{inline: true},
+		typeHashRef:           templated{},
 	},
 	writes: typeHash, element: (*encoder).field, chooseEncoding: hashEncoding,
 }

@@ -19,10 +19,22 @@ const (
 
 	valkeyMagic   = "VALKEY"
 	valkeyVersion = 80 // Valkey 9.0 and 9.1
+
+	// The newest versions that a Reader knows.
+	newestVersion       = 17 // Redis 8.12
+	newestValkeyVersion = 81 // Valkey 9.2
 )
 
-// Begins reports whether b starts with the magic string of an RDB file. Six bytes are sufficient.
-func Begins(b []byte) bool {
+// Begins reports whether b starts with the magic string of an RDB file, which Valkey may have compressed. Six bytes are
+// sufficient.
+func Begins(b []byte) bool { return beginsPlain(b) || beginsCompressed(b) }
+
+// beginsCompressed also requires a small version number, which text does not have.
+func beginsCompressed(b []byte) bool {
+	return len(b) > len(compressedMagic) && bytes.HasPrefix(b, []byte(compressedMagic)) && b[len(compressedMagic)] < '\t'
+}
+
+func beginsPlain(b []byte) bool {
 	return bytes.HasPrefix(b, []byte(magic)) || bytes.HasPrefix(b, []byte(valkeyMagic))
 }
 
@@ -31,21 +43,24 @@ func (r *Reader) head() error {
 	if r.in.atEnd() {
 		r.in.corruptAt(0, "file is empty (the disk may have been full)")
 	}
+	if r.in.ensure(headSize) && beginsCompressed(r.in.buf[:headSize]) {
+		r.decompress()
+	}
 	b := r.in.take(headSize)
 	if r.in.err != nil {
 		return r.in.err
 	}
-	if !Begins(b) {
+	if !beginsPlain(b) {
 		r.in.corruptAt(0, "not an RDB file"+filetype.Hint(b))
 		return r.in.err
 	}
 	digits := b[len(magic):]
-	last := lastVersion
+	last := newestVersion
 	first := 1
 	r.valkey = b[0] == valkeyMagic[0]
 	if r.valkey {
 		digits = b[len(valkeyMagic):]
-		last = valkeyVersion
+		last = newestValkeyVersion
 		first = valkeyVersion
 	}
 	v := 0

@@ -40,6 +40,9 @@ type input struct {
 	about    func() string // describes the current key, for errors
 	number   [20]byte      // scratch buffer for formatting integers
 	unpacked []byte        // last decompressed string
+
+	templates map[uint64]template // by ID
+	expanded  uint64              // bytes that expand has allowed
 }
 
 // newBytesInput returns an input that reads from b. name is used in errors. Slices returned by input.take alias b
@@ -50,6 +53,19 @@ func newBytesInput(b []byte, name string) input {
 
 // offset returns the stream offset of the next byte.
 func (in *input) offset() int64 { return in.base + int64(in.pos) }
+
+// maxExpansion is the number of bytes that templates and bitmaps may produce for each byte of the input.
+const maxExpansion = 1024
+
+// expand reports whether a template or a bitmap may produce n more bytes. Without a limit, a few kilobytes could
+// describe more data than fits in memory. Any input may produce one string of the maximum length.
+func (in *input) expand(n uint64) bool {
+	if in.expanded+n > in.maxString+maxExpansion*uint64(in.offset()) {
+		return false
+	}
+	in.expanded += n
+	return true
+}
 
 // ensure reads until at least n unread bytes are buffered, and reports whether it succeeded.
 func (in *input) ensure(n int) bool {
@@ -115,8 +131,8 @@ func (in *input) atEnd() bool {
 	}
 	at := in.offset()
 	in.fill(1)
-	var d *persist.CorruptionError
-	if errors.As(in.err, &d) && d.Offset == at {
+	d, corrupt := in.err.(*persist.CorruptionError) //nolint:errorlint // an error that wraps one is the stream's
+	if corrupt && d.Offset == at {
 		in.err = nil
 		return true
 	}

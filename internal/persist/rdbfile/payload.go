@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/persist"
@@ -95,11 +96,16 @@ func openPayload(b []byte) (payload, error) {
 
 // valkey reports whether p has Valkey's own format. A payload has no magic string, so only its version can tell.
 // If the versions of Redis ever reach those of Valkey, Redis's own types become unknown, but are not misread:
-// Valkey's only own type has a number that Redis no longer writes.
+// Valkey's own types have numbers that Redis no longer writes.
 func (p *payload) valkey() bool { return p.version >= valkeyVersion }
 
 // newer reports whether p has a later version than this package knows.
-func (p *payload) newer() bool { return p.version > lastVersion && p.version != valkeyVersion }
+func (p *payload) newer() bool {
+	if p.valkey() {
+		return p.version > newestValkeyVersion
+	}
+	return p.version > newestVersion
+}
 
 // failure returns the error to report for err, an error from decoding p. The checksum of p is not wrong, so apparent
 // corruption in a newer version is a change of the format.
@@ -200,9 +206,5 @@ func (g *collector) joined() [][]byte {
 	if len(g.value.Elements) == 1 {
 		return g.value.Elements
 	}
-	var all []byte
-	for _, b := range g.value.Elements {
-		all = append(all, b...)
-	}
-	return [][]byte{all}
+	return [][]byte{slices.Concat(g.value.Elements...)}
 }

@@ -1,6 +1,7 @@
 package rdbfile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -24,6 +25,9 @@ type Reader struct {
 	report Report
 	valkey bool // the file uses the value types of Valkey 9
 
+	compressed   *input // the file that in decompresses, or nil
+	frameChecked bool   // the compressed file has a checksum
+
 	db        int
 	key       []byte // current key, aliasing keyBuf; nil between keys
 	keyBuf    []byte
@@ -36,6 +40,7 @@ type Reader struct {
 
 	skip        func(Skipped) bool // see SkipFunc; may be nil
 	ignoredMeta map[string]bool    // classes of optional key metadata that the report lists
+	blessed     bool               // the report lists a key with opNoEvict
 
 	parts    []*part
 	ready    []persist.Chunk
@@ -103,7 +108,7 @@ func (r *Reader) About() persist.Snapshot { return r.about }
 
 // Report returns a summary of the data read so far. O(1).
 func (r *Reader) Report() Report {
-	r.report.Bytes = r.in.offset()
+	r.report.Bytes = cmp.Or(r.compressed, &r.in).offset()
 	return r.report
 }
 
@@ -185,7 +190,12 @@ func (r *Reader) item() (end bool) {
 			r.in.count()
 		case op == opKeyMeta && !r.valkey:
 			r.in.skipKeyMeta(&r.meta)
-		case op >= opSlotInfo, op == opSlotImport && r.valkey:
+		case op == opNoEvict && !r.valkey:
+			r.meta.noEvict = true
+		case op == opHashTemplate && !r.valkey:
+			r.in.defineTemplate()
+			return false
+		case op >= opCommand:
 			r.readOpcode(op)
 			return false
 		default:
@@ -220,6 +230,8 @@ func (r *Reader) readOpcode(op byte) {
 			r.in.skipString()
 			r.in.repeat(func() { r.in.counts(2) })
 		}
+	case opCommand:
+		r.unsupported(r.describe("a command from a forkless full sync (run SAVE on the server)", ""), false)
 	case opAux:
 		name := string(r.in.str())
 		value := string(r.in.str())
@@ -285,14 +297,14 @@ func (r *Reader) beginKey(t valueType) {
 		}
 	}
 	to := r.sink(how.kind, due)
-	if meta != (keyMeta{}) && to != (discard{}) && !r.discardMeta(meta) {
+	if to != (discard{}) && !r.discardMeta(meta) {
 		return
 	}
 	made := effect.KeyInfo{DB: r.db, Key: r.key, Deadline: due}
 	r.value.begin(&r.in, how, made, to)
 	r.inside = r.value.unsupported == ""
 	if !r.inside {
-		r.unsupported(r.describe(r.value.unsupported, module), true)
+		r.unsupported(r.describe(r.value.unsupported, module), r.value.unsupported != whatLongTemplate)
 	}
 }
 
@@ -387,12 +399,12 @@ func (r *Reader) finish() {
 		r.report.Unchecked = true
 	} else if b := r.in.take(8); b != nil {
 		stored := binary.LittleEndian.Uint64(b)
-		r.report.Unchecked = stored == 0
+		r.report.Unchecked = stored == 0 && !r.frameChecked
 		if stored != 0 && stored != sum {
 			r.in.corruptAt(r.in.offset()-8, fmt.Sprintf("checksum mismatch: computed %016x, stored %016x", sum, stored))
 		}
 	}
-	if !r.opts.Follows {
+	if !r.opts.Follows || r.compressed != nil { // only the end of a frame has its checksum
 		r.in.expectEnd()
 	}
 	if r.in.err != nil {

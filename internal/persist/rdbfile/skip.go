@@ -10,6 +10,7 @@ import (
 type keyMeta struct {
 	required string // name of a class that must not be discarded; "" if there is none
 	optional string // name of a class that may be discarded; "" if there is none
+	noEvict  bool   // the key has the flag of BLESS SET, which belongs to no module
 }
 
 // skipKeyMeta skips the operands of opKeyMeta, and records their classes in m. The operands are a count followed by
@@ -69,6 +70,19 @@ func (in *input) skipArray() {
 			in.corruptAt(at, fmt.Sprintf("unknown array element tag %d", tag))
 		}
 	}
+}
+
+// skipPathHash skips a path hash of Valkey:
+//
+//	| count | path | count | field, value | field, value | ... | path | ...
+func (in *input) skipPathHash() {
+	in.repeat(func() {
+		in.skipString()
+		in.repeat(func() {
+			in.skipString()
+			in.skipString()
+		})
+	})
 }
 
 // skipModule skips module data, up to and including its end opcode. It reports whether the data has no items other than

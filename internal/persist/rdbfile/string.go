@@ -4,7 +4,7 @@ import "github.com/residedb/reside/internal/effect"
 
 var stringType = dataType{
 	name: "string", parts: 1,
-	reads:  []layout{typeString: text{}},
+	reads:  []layout{typeString: text{}, typeBitmap: bitmap{}},
 	writes: typeString, element: (*encoder).piece,
 }
 

@@ -11,6 +11,9 @@ import (
 const (
 	opEnterpriseUse  = 107 // Redis Enterprise only
 	opEnterpriseSlot = 121 // Redis Enterprise only: the hash slot of the next key
+	opNoEvict        = 241 // Redis only: the next key is never evicted
+	opHashTemplate   = 242 // Redis only
+	opCommand        = 242 // Valkey only: a write that was made during a full sync
 	opSlotImport     = 243 // Valkey only
 	opKeyMeta        = 243 // Redis only: data that modules have attached to the next key
 	opSlotInfo       = 244
@@ -71,6 +74,18 @@ const (
 	typeStream5       valueType = 27 // with released entries
 	typeArray         valueType = 28
 	typeHashValkey              = ofValkey | 22
+)
+
+// The value types of Redis 8.10 and 8.12, and of Valkey 9.2.
+const (
+	typeHashNamedListpack valueType = 29
+	typeHashRefListpack   valueType = 30
+	typeHashNamed         valueType = 31
+	typeHashRef           valueType = 32
+	typeBitmap            valueType = 33
+	typeSetTimedListpack  valueType = 34
+	typeSetTimed          valueType = 35
+	typePathHash                    = ofValkey | 23
 )
 
 // dataType describes how one data type is read from and written to RDB files. Each is defined in the source file of
@@ -151,6 +166,8 @@ func unsupportedType(t valueType) (what string, canSkip bool) {
 		return "a value of a module", true
 	case typeArray:
 		return "an array", true
+	case typePathHash:
+		return "a path hash", true
 	case typeModulePre:
 		return "a module value in the format of a Redis 4.0 release candidate", false
 	case typeHashTimedPre, typeHashTimedPre2:

@@ -3,8 +3,28 @@ package rdbfile
 // This file decides whether data that Reside does not support is skipped or causes an error. The code that skips it
 // is in skip.go.
 
-// keyMetadata is the description of opKeyMeta.
-const keyMetadata = "key metadata of a module"
+import "github.com/residedb/reside/internal/effect"
+
+// Values of Skipped.What.
+const (
+	WhatMemberTTL    = "a set with a member that has a TTL"
+	whatLongBitmap   = "a Roaring bitmap that would be too large as a string"
+	whatLongTemplate = "a hash whose template makes the data too large"
+	whatNoEvict      = "the NO-EVICT flag of a key"
+	keyMetadata      = "key metadata of a module"
+)
+
+// SupportedKind returns the type of a skipped key that the commands of a supported type can still change. ok is false
+// for other items.
+func (s Skipped) SupportedKind() (kind Kind, ok bool) {
+	switch s.What {
+	case WhatMemberTTL:
+		return effect.Set, true
+	case whatLongBitmap:
+		return effect.String, true
+	}
+	return 0, false
+}
 
 // SkipFunc makes r call skip, instead of consulting Options.Skip, for each unsupported item that can be skipped. If
 // skip returns true, the item is skipped and listed in the Report. Otherwise it causes an *UnsupportedError. Keys
@@ -46,6 +66,8 @@ func (r *Reader) unsupportedValue(t valueType, module string, due int64) {
 	case !skip:
 	case t == typeArray:
 		r.in.skipArray()
+	case t == typePathHash:
+		r.in.skipPathHash()
 	default:
 		r.in.skipModule()
 	}
@@ -78,10 +100,17 @@ func countsItsData(module string) bool {
 
 // discardMeta reports whether the current key may be loaded without its metadata m. If not, it records an error.
 // Optional metadata is always discarded, as by a Redis that lacks the module. Every key may have some, so the report
-// lists only the first item of each class.
+// lists only the first item of each class. The same holds for the NO-EVICT flag.
 func (r *Reader) discardMeta(m keyMeta) bool {
+	if m.noEvict && !r.blessed {
+		r.blessed = true
+		r.report.skipped(r.describe(whatNoEvict, ""))
+	}
 	if m.required != "" {
 		return r.unsupported(r.describe(keyMetadata, m.required), true)
+	}
+	if m.optional == "" {
+		return true
 	}
 	if r.ignoredMeta == nil {
 		r.ignoredMeta = map[string]bool{}

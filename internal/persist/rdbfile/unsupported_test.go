@@ -51,7 +51,7 @@ func TestUnsupportedDataIsNamedAndSkipped(t *testing.T) {
 		keyMetaOf("user", false): {What: "key metadata of a module", Key: "s", Module: "user"},
 	} {
 		want.Offset = headSize
-		file := fileOf("REDIS0014", items+plainKey+"\x00\x01t\x01v")
+		file := fileOf("REDIS0017", items+plainKey+"\x00\x01t\x01v")
 		_, _, err := readAll(file, Options{})
 		require.Equal(t, &UnsupportedError{"stream", want, true}, err)
 		require.ErrorContains(t, err, want.Module)
@@ -69,17 +69,17 @@ func TestExcludedKeysMayBeUnsupported(t *testing.T) {
 		byName := func(_ int, key []byte, _ Kind) bool { return string(key) == "s" }
 		byType := func(_ int, _ []byte, kind Kind) bool { return kind.String() == "string" }
 		for _, keep := range []func(int, []byte, Kind) bool{byName, byType} {
-			_, report, err := readAll(fileOf("REDIS0014", moduleAux+key+plainKey), Options{Keep: keep})
+			_, report, err := readAll(fileOf("REDIS0017", moduleAux+key+plainKey), Options{Keep: keep})
 			require.NoError(t, err)
 			require.Equal(t, []int64{1, 1}, []int64{report.Keys, report.Left})
 			require.Len(t, report.Skipped, 1, "expected only the module's aux data to be reported as skipped")
 		}
-		_, report, err := readAll(fileOf("REDIS0014", expiry+key+plainKey), Options{Now: 2})
+		_, report, err := readAll(fileOf("REDIS0017", expiry+key+plainKey), Options{Now: 2})
 		require.NoError(t, err)
 		require.Equal(t, []int64{1, 1}, []int64{report.Keys, report.Expired})
 		require.Empty(t, report.Skipped)
 
-		_, _, err = readAll(fileOf("REDIS0014", key), Options{Keep: func(int, []byte, Kind) bool { return true }})
+		_, _, err = readAll(fileOf("REDIS0017", key), Options{Keep: func(int, []byte, Kind) bool { return true }})
 		require.ErrorIs(t, err, ErrUnsupported)
 	}
 }
@@ -105,7 +105,7 @@ func TestUnsupportedPayloadIsNamed(t *testing.T) {
 }
 
 func TestSkipFuncDecidesForEachKey(t *testing.T) {
-	r, err := NewReader(bytes.NewReader(fileOf("REDIS0014", named("a", array)+named("b", array))), Options{Skip: true})
+	r, err := NewReader(bytes.NewReader(fileOf("REDIS0017", named("a", array)+named("b", array))), Options{Skip: true})
 	require.NoError(t, err)
 	r.SkipFunc(func(s Skipped) bool { return s.Key == "a" })
 	_, err = r.Next()
@@ -114,7 +114,7 @@ func TestSkipFuncDecidesForEachKey(t *testing.T) {
 }
 
 func TestNewerFileIsRead(t *testing.T) {
-	for head, newer := range map[string]bool{"REDIS0014": false, "REDIS0015": true, "REDIS0080": true, "VALKEY080": false, "VALKEY081": true} {
+	for head, newer := range map[string]bool{"REDIS0017": false, "REDIS0018": true, "REDIS0080": true, "VALKEY080": false, "VALKEY082": true} {
 		_, report, err := readAll(fileOf(head, plainKey), Options{})
 		require.NoError(t, err, head)
 		require.Equal(t, newer, report.Newer, head)
@@ -124,7 +124,7 @@ func TestNewerFileIsRead(t *testing.T) {
 
 func TestChecksumTellsNewerFormatFromCorruption(t *testing.T) {
 	long := "\x00\x01l\x80\x00\x08\x00\x00" + strings.Repeat("\xff", 2*inputSize)
-	unknown := fileOf("REDIS0015", "\x63\x01k"+long)
+	unknown := fileOf("REDIS0018", "\x63\x01k"+long)
 	change := func(file []byte, i int, to string) []byte {
 		file = bytes.Clone(file)
 		copy(file[i:], to)
@@ -135,17 +135,17 @@ func TestChecksumTellsNewerFormatFromCorruption(t *testing.T) {
 		is   error
 		says string
 	}{
-		"new type":         {unknown, persist.ErrVersion, "version 15, with the unknown value type or opcode 99"},
-		"new opcode":       {fileOf("REDIS0015", "\xf2"), persist.ErrVersion, "opcode 242"},
-		"new in Valkey":    {fileOf("VALKEY081", named("k", array)), persist.ErrVersion, "opcode 28"},
-		"new encoding":     {fileOf("REDIS0015", "\x00\x01k\xc9"), persist.ErrVersion, "unknown string encoding 9"},
+		"new type":         {unknown, persist.ErrVersion, "version 18, with the unknown value type or opcode 99"},
+		"new opcode":       {fileOf("REDIS0018", "\xf0"), persist.ErrVersion, "opcode 240"},
+		"new in Valkey":    {fileOf("VALKEY082", named("k", array)), persist.ErrVersion, "opcode 28"},
+		"new encoding":     {fileOf("REDIS0018", "\x00\x01k\xc9"), persist.ErrVersion, "unknown string encoding 9"},
 		"padded":           {append(bytes.Clone(unknown), 0, 0, 0), persist.ErrVersion, "99"},
 		"no checksum":      {change(unknown, len(unknown)-8, strings.Repeat("\x00", 8)), persist.ErrVersion, "99"},
-		"known version":    {fileOf("REDIS0014", "\x63\x01k"), persist.ErrCorrupt, "unknown value type 99"},
-		"corrupt type":     {change(fileOf("REDIS0015", plainKey+long), headSize, "\x63"), persist.ErrCorrupt, "99"},
+		"known version":    {fileOf("REDIS0017", "\x63\x01k"), persist.ErrCorrupt, "unknown value type 99"},
+		"corrupt type":     {change(fileOf("REDIS0018", plainKey+long), headSize, "\x63"), persist.ErrCorrupt, "99"},
 		"corrupt version":  {change(fileOf("REDIS0012", plainKey), 7, "9"), persist.ErrCorrupt, "checksum mismatch"},
 		"truncated":        {unknown[:1000], persist.ErrCorrupt, "99"},
-		"truncated, known": {fileOf("REDIS0015", long)[:1000], persist.ErrCorrupt, "unexpected end"},
+		"truncated, known": {fileOf("REDIS0018", long)[:1000], persist.ErrCorrupt, "unexpected end"},
 	} {
 		_, _, err := readAll(c.file, Options{})
 		require.ErrorIs(t, err, c.is, name)
@@ -160,7 +160,7 @@ func TestChecksumTellsNewerFormatFromCorruption(t *testing.T) {
 // end, such as that of a primary.
 func TestNewerStreamIsNotReadToItsEnd(t *testing.T) {
 	rest := strings.NewReader("more")
-	r, err := NewReader(io.MultiReader(strings.NewReader("REDIS0015\x63"), rest), Options{Follows: true})
+	r, err := NewReader(io.MultiReader(strings.NewReader("REDIS0018\x63"), rest), Options{Follows: true})
 	require.NoError(t, err)
 	_, err = r.Next()
 	require.ErrorIs(t, err, persist.ErrVersion)
@@ -168,7 +168,7 @@ func TestNewerStreamIsNotReadToItsEnd(t *testing.T) {
 }
 
 func TestNewerPayloadIsRead(t *testing.T) {
-	for version, newer := range map[uint16]bool{14: false, 15: true, 80: false, 81: true} {
+	for version, newer := range map[uint16]bool{17: false, 18: true, 80: false, 81: false, 82: true} {
 		v, err := ReadPayload(appendFoot([]byte("\x00\x01v"), 0, version))
 		require.NoError(t, err)
 		require.Equal(t, newer, v.Newer, version)

@@ -37,13 +37,15 @@ type value struct {
 	left      uint64 // remaining elements, quicklist nodes or string bytes
 	minExpiry int64  // base time for field expiration times
 
-	parts  [3][]byte
-	first  []byte // backing buffer of parts[0]
-	second []byte // backing buffer of parts[1], if more input follows it
-	number [8]byte
-	empty  bool // the collection had no elements
-	stream streamRead
-	pages  [][]byte // of a Bloom filter
+	parts    [3][]byte
+	first    []byte // backing buffer of parts[0]
+	second   []byte // backing buffer of parts[1], if more input follows it
+	number   [8]byte
+	empty    bool // the collection had no elements
+	stream   streamRead
+	pages    [][]byte // of a Bloom filter
+	bits     []byte   // the rest of a bitmap
+	template template // the remaining field names of a hash
 
 	// unsupported describes the value if begin has skipped it without announcing the key.
 	unsupported string
@@ -136,7 +138,11 @@ type packed struct {
 
 func (p packed) begin(v *value) {
 	at := v.in.offset()
-	b := v.in.str()
+	p.decode(v, at, v.in.str())
+}
+
+// decode announces the key and emits the elements of the packed string b. at is the offset of b, for errors.
+func (p packed) decode(v *value, at int64, b []byte) {
 	if v.in.err != nil {
 		return
 	}

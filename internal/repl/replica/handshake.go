@@ -12,7 +12,7 @@ import (
 
 // valkeyVersion is the release of Valkey that introduced the newest snapshot format that package rdb reads. Valkey
 // sends format 11 to a replica that announces no version, and aborts the sync at the first hash field with a TTL.
-const valkeyVersion = "9.0.0"
+const valkeyVersion = "9.2.0"
 
 // open connects to the primary and authenticates. It records its progress in the link's state.
 func (c *follower) open(ctx context.Context, a Access, address string) (*Conn, error) {
