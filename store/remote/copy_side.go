@@ -21,7 +21,8 @@ type copySide struct {
 	db    int
 	role  string // for errors
 
-	noFieldTTLs atomic.Bool // the server lacks HPEXPIRETIME
+	noFieldTTLs  atomic.Bool // the server lacks HPEXPIRETIME
+	noMemberTTLs atomic.Bool // the server lacks SPEXPIRETIME
 
 	// While the primaries are the same and these connections last, no server has restarted or failed over.
 	watched survey

@@ -41,6 +41,7 @@ func isStaged(name string) bool {
 
 var (
 	errSourceChanged = errors.New("the key changed while it was read")
+	errMemberTTL     = errors.New("a member of the set has a TTL")
 	errStagedLost    = fmt.Errorf("the destination has evicted or lost a part of the value: %w", store.ErrNoMemory)
 )
 
@@ -76,6 +77,9 @@ func (c *copier) copyLarge(ctx context.Context, g copyGroup) error {
 	if errors.Is(err, errSourceChanged) {
 		c.markChanged(g)
 		return nil
+	}
+	if errors.Is(err, errMemberTTL) { // only a payload carries it, and the destination decides whether it is supported
+		return c.copyWhole(ctx, []copyGroup{g})
 	}
 	if isRefusedCommand(err) { // DUMP and RESTORE may still be permitted
 		c.logWholeCopy()
@@ -181,6 +185,11 @@ func (c *copier) stage(ctx context.Context, g copyGroup, k *stagedKey) error {
 					return err
 				}
 			}
+			if k.large == setCollection {
+				if err := c.from.checkMemberTTLs(ctx, k.from, piece); err != nil {
+					return err
+				}
+			}
 			if len(piece) == 0 {
 				continue
 			}
@@ -269,6 +278,28 @@ func (s *copySide) fieldDeadlines(ctx context.Context, name string, piece []repl
 		deadlines[i] = v.At(i).N
 	}
 	return deadlines, nil
+}
+
+// checkMemberTTLs returns errMemberTTL if a member in a piece of the named set has a TTL.
+func (s *copySide) checkMemberTTLs(ctx context.Context, name string, piece []reply.Value) error {
+	if s.noMemberTTLs.Load() {
+		return nil
+	}
+	args := stringArgs("SPEXPIRETIME", name, "MEMBERS", strconv.Itoa(len(piece)))
+	for i := range piece {
+		args = append(args, piece[i].Text)
+	}
+	deadlines, err := s.read(ctx, args)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported): // the server is older than Redis 8.12
+		s.noMemberTTLs.Store(true)
+		return nil
+	case errors.Is(err, store.ErrWrongType):
+		return errSourceChanged
+	case slices.ContainsFunc(deadlines.Elems, func(deadline reply.Value) bool { return deadline.N > 0 }):
+		return errMemberTTL
+	}
+	return err
 }
 
 // stageFieldTTLs sets the TTLs of the fields of a staged hash that has all its fields.

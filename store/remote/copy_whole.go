@@ -11,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/txn"
 )
@@ -136,6 +137,10 @@ func (c *copier) restore(ctx context.Context, names []string, dumps []typedDump)
 		}
 		commands, err := txn.Rebuild(q.Keys[i], d.payload, d.deadline)
 		if err != nil {
+			_, cause := rdb.ReadPayload(d.payload)
+			if u, ok := errors.AsType[*rdb.UnsupportedError](cause); ok {
+				err = fmt.Errorf("it is %s (%w): %w", u.What, rdb.ErrUnsupported, err)
+			}
 			return fmt.Errorf("the destination cannot load its value of type %s: %w", d.kind, err)
 		}
 		q.Commands = append(q.Commands, commands...)
