@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist/aof"
+	"github.com/residedb/reside/persist/rdb"
 )
 
 // An aofLoader runs the commands of Redis append-only files on a private engine. If skip is set, it skips commands
@@ -74,12 +75,25 @@ func (l *aofLoader) apply(tx *engine.Tx, c aof.Command) error {
 		l.run.Select(0)
 	}
 	err := l.do(tx, c.Args)
-	if err == nil || err == l.ctx.Err() {
+	l.omitted.Commit()
+	switch {
+	case err == nil && replay.Blesses(c.Args):
+		l.recordSkipped(l.run.Name(c.Args), c.Place)
+		return nil
+	case err == omit.ErrSkipped && !l.skip: // the key is not selected
+		return nil
+	case err == nil, err == l.ctx.Err():
 		return err
 	}
 	name := l.run.Name(c.Args)
-	if !l.skip || name == "SELECT" || name == "SWAPDB" || name == "MOVE" {
+	changesDatabase := name == "SELECT" || name == "SWAPDB" || name == "MOVE"
+	if !l.skip || (changesDatabase && err != omit.ErrSkipped) {
 		err = &aof.CommandError{Place: c.Place, Name: name, Err: err}
+		if u, ok := errors.AsType[*rdb.UnsupportedError](err); ok {
+			u.File = c.File
+			u.Offset = c.Offset
+			err = fmt.Errorf("%w: the key %q of database %d is %s, which is not supported", err, u.Key, u.DB, u.What)
+		}
 		if l.scripts == nil && replay.IsScript(c.Args) {
 			err = fmt.Errorf("%w; import package store/script, which adds the Lua interpreter to the program", err)
 		}

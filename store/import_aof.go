@@ -43,7 +43,7 @@ type AOFReport struct {
 	aof.Report
 	// Snapshot describes the RDB preamble or base file that precedes the commands. It is nil if there was none.
 	Snapshot *rdb.Report
-	// Skipped lists the skipped commands in order of first occurrence.
+	// Skipped lists the skipped commands in order of first occurrence. BLESS SET is skipped even without Skip.
 	Skipped []aof.Skipped
 	Keys    int64 // selected keys that have not expired, including those counted in Kept
 	Left    int64 // keys that Selection excluded
@@ -100,6 +100,9 @@ func (s *Store) importAOF(ctx context.Context, path string, o AOFOptions, record
 	}
 	i := aofImport{ctx: ctx, in: in, opts: o, wanted: wanted}
 	i.omitted.Allow = func(name []byte) bool { return o.Skip || o.excludesUnsupported(name) }
+	i.omitted.Needs = func(db int, name []byte, kind rdb.Kind) bool {
+		return !o.Skip && (wanted == nil || wanted(db, name, kind))
+	}
 	err = errors.Join(i.run(s.eng), in.Close())
 	var counts engine.MergeCounts
 	switch {
@@ -204,7 +207,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 		return i.ctx.Err()
 	}
 	(*rdbfile.Reader)(p).SkipFunc(func(s rdbfile.Skipped) bool {
-		if i.omitted.Add([]byte(s.Key)) {
+		if i.omitted.AddItem(s) {
 			return true
 		}
 		return s.Key == "" && i.wanted != nil // data without a key is not part of any selection

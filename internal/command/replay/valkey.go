@@ -14,11 +14,14 @@ import (
 // This file translates the commands and options that Valkey and Redis 8 propagate and Redis 7 does not have. A server
 // propagates a conditional write only if its condition held, so conditions are dropped.
 
-// Expands reports whether the command in argv is MSETEX, CLUSTER or TRIMSLOTS. Runner.Do does not run these directly,
-// but expands them into zero or more simpler commands. This has two consequences. The simpler commands are atomic as
-// a group only if the caller passes its own transaction to Do, and the Runner.Before hook is not called for the
-// original command.
+// Expands reports whether the command in argv is MSETEX, CLUSTER, TRIMSLOTS or one of move.go. Runner.Do does not run
+// these directly, but expands them into zero or more simpler commands. This has two consequences. The simpler commands
+// are atomic as a group only if the caller passes its own transaction to Do, and the Runner.Before hook is not called
+// for the original command.
 func Expands(argv [][]byte) bool {
+	if movesElements(argv) || isMoveReplace(argv) {
+		return true
+	}
 	return len(argv) > 0 && (Is(argv[0], "msetex") || Is(argv[0], "cluster") || Is(argv[0], "trimslots"))
 }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/command/replay"
+	"github.com/residedb/reside/internal/command/replay/omit"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/persist/vfs"
@@ -28,6 +29,7 @@ func (c *follower) follow(sess *session) error {
 	c.unverified = unverifiedKeys{}
 	c.filters = filterSource{verified: map[givenParams]verifiedSettings{}}
 	c.logged = map[string]bool{}
+	c.checkUntracked(sess.ctx)
 
 	// Commands were skipped on an assumption that only the rest of this stream could confirm. A new connection does
 	// not know those keys, so it must not resume.
@@ -168,8 +170,9 @@ func (c *follower) applyTx(ctx context.Context, skipped map[int][]engine.Key) (f
 	db := c.run.DB()
 	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
 		// This function runs again if the transaction restarts to lock more keys, so it first undoes any SELECT of the
-		// previous run.
+		// previous run, and its changes to the omitted keys.
 		c.run.Select(db)
+		c.omitted.Rollback()
 		tx.SetReplaying()
 		failed = nil
 		for i := 0; i < len(c.in.ends) && failed == nil; i++ {
@@ -195,6 +198,10 @@ func (c *follower) applyTx(ctx context.Context, skipped map[int][]engine.Key) (f
 		tx.Rollback()
 		return runner.ErrParked
 	})
+	if err == nil {
+		c.omitted.Commit()
+	}
+	c.omitted.Rollback()
 	if err == runner.ErrParked {
 		return failed
 	}
@@ -252,7 +259,13 @@ func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key
 		defer func() { c.filters.inScript = false }()
 		return nil, c.scripts.Eval(ctx, tx, own)
 	case c.link.Part.Skip && tx != nil && c.omitted.Affects(own):
-		return nil, c.omitted.Do(ctx, c.run, tx, own)
+		if err := c.omitted.Do(ctx, c.run, tx, own); err != omit.ErrSkipped {
+			return nil, err
+		}
+		c.reportSkipped(c.run.Name(own))
+		return nil, nil
+	case replay.Blesses(own):
+		c.logSkippedCommand(c.run.Name(own))
 	}
 	return nil, c.run.Do(ctx, tx, own)
 }

@@ -98,6 +98,10 @@ func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engi
 		if isCommand(argv[3:], "left") {
 			own[0] = []byte("LPOP")
 		}
+	case "lmovem", "zmove":
+		if own = replay.Pop(argv); own == nil {
+			dest = keys[slices.IndexFunc(keys, inside)]
+		}
 	case "copy", "sort", "georadius", "georadiusbymember":
 	case "sdiffstore", "sinterstore", "sunionstore", "zdiffstore", "zinterstore", "zunionstore",
 		"zrangestore", "geosearchstore", "bitop", "pfmerge":

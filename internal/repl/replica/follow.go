@@ -155,7 +155,7 @@ func newFollower(l *repl.Link, o Options) *follower {
 	c.run.Before = c.beginApply
 	c.run.Bloom = c.filterParams
 	c.scripts = eval.New(c.run)
-	c.omitted.AddAll() // unknown until the next full sync
+	c.forgetOmitted() // unknown until the next full sync
 	c.tally.counts = l.Commands()
 	return c
 }

@@ -56,7 +56,7 @@ func (c *follower) load(sess *session, primary repl.Ancestry) error {
 	if c.link.Part.Skip {
 		file.SkipFunc(func(s rdbfile.Skipped) bool {
 			skipped++
-			return omitted.Add([]byte(s.Key))
+			return omitted.AddItem(s)
 		})
 	}
 
@@ -83,10 +83,11 @@ func (c *follower) load(sess *session, primary repl.Ancestry) error {
 		return err
 	}
 
-	c.omitted.AddAll() // after an error, the store may have either the old or the new data
+	c.forgetOmitted() // after an error, the store may have either the old or the new data
 	if err := c.link.ReplaceData(other, primary, db); err != nil {
 		return err
 	}
+	omitted.Commit()
 	c.omitted = omitted
 	c.link.Update(func(s *repl.LinkState) { s.Skipped = skipped })
 	c.logSkipped(in.Report())

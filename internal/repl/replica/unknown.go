@@ -23,6 +23,21 @@ import (
 // maxOmitted is the number of omitted keys whose names a replica remembers.
 const maxOmitted = 1 << 20
 
+// forgetOmitted makes the replica suspect every missing key of being omitted.
+func (c *follower) forgetOmitted() {
+	c.omitted = omit.Keys{Limit: maxOmitted, Untracked: true}
+	c.omitted.AddAll()
+}
+
+// checkUntracked spares the replica a full sync at the next new set, if the primary is too old to have sets with member
+// TTLs or Roaring bitmaps. Redis 8.12 added both.
+func (c *follower) checkUntracked(ctx context.Context) {
+	if c.link.Part.Skip && c.omitted.Untracked {
+		info, err := c.inquiry.info(ctx, []byte("saddex"))
+		c.omitted.Untracked = err != nil || info.first > 0
+	}
+}
+
 // applyUnknown applies the buffered commands, of which at least one is unknown, and skips the unknown ones if that is
 // safe. db is the database that was selected before them. It asks the primary before it locks any key.
 func (c *follower) applyUnknown(ctx context.Context, db int) error {
@@ -119,9 +134,14 @@ func isSupported(name string) bool {
 	return false
 }
 
-// reportSkipped counts a skipped command, and logs the first occurrence of each name in a session.
+// reportSkipped counts and logs a skipped command.
 func (c *follower) reportSkipped(name string) {
 	c.link.Update(func(s *repl.LinkState) { s.Skipped++ })
+	c.logSkippedCommand(name)
+}
+
+// logSkippedCommand logs the first occurrence of each name in a session.
+func (c *follower) logSkippedCommand(name string) {
 	if !c.logged[name] && len(c.logged) < maxCommands {
 		c.logged[name] = true
 		c.eng.Log().Emit("skip", slog.LevelWarn, "unsupported command skipped", "primary", c.address, "command", name)

@@ -5,14 +5,15 @@ import (
 	"slices"
 )
 
-// Writes reports whether argv is a write command of an unsupported type of Redis 8. Such a command creates no key of
-// a supported type. When Reside gains one of these types, its commands must be removed here.
+// Writes reports whether argv is a write command of an unsupported type of Redis 8 or Valkey. Such a command creates
+// no key of a supported type. When Reside gains one of these types, its commands must be removed here.
 func Writes(argv [][]byte) bool {
 	module, _, dotted := bytes.Cut(argv[0], []byte("."))
 	if dotted && is(module, "cf", "cms", "topk", "tdigest", "ts") {
 		return true
 	}
 	return is(argv[0], "vadd", "vrem", "vsetattr", "ft.sugadd", "ft.sugdel") ||
+		is(argv[0], "phset", "phmset", "phdel", "phpathdel") ||
 		is(argv[0], "arset", "armset", "arinsert", "arring", "arseek", "ardel", "ardelrange")
 }
 

@@ -10,7 +10,8 @@
 //	SET KEEPTTL     The TTL of an omitted key is not known, so the command fails with ErrOmitted.
 //
 // All of these are correct for a key that is only suspected of being omitted. The set of omitted keys therefore need
-// not be exact, and need not be persisted: after a restart, every key is suspected.
+// not be exact, and need not be persisted: after a restart, every key is suspected. Sets with member TTLs need more
+// care; see supported.go.
 package omit
 
 import (
@@ -24,6 +25,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/persist/rdbfile"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -36,11 +38,17 @@ var ErrOmitted = asynclog.Errorf("the result may depend on a key that was skippe
 type Keys struct {
 	// Allow reports whether a key may be omitted. If it is nil, every key may be.
 	Allow func(name []byte) bool
+	// Needs reports whether a key of a supported type must not be omitted. If it is nil, Allow alone decides.
+	Needs func(db int, name []byte, kind rdb.Kind) bool
 	// Limit is the number of names above which the set holds all names. Zero means no limit.
 	Limit int
+	// Untracked means that keys of supported types may have been omitted without AddItem.
+	Untracked bool
 
-	hashes map[uint64]struct{}
-	all    bool
+	tracked map[location]string // why each key of a supported type is omitted
+	changes []change            // to tracked, since Commit
+	hashes  map[uint64]struct{}
+	all     bool
 }
 
 var seed = maphash.MakeSeed()
@@ -79,6 +87,11 @@ func (o *Keys) Has(name []byte) bool {
 
 // Affects reports whether the command argv must be run with Do.
 func (o *Keys) Affects(argv [][]byte) bool {
+	return len(argv) > 0 && (o.affectsTracked(argv) || o.affectsSuspected(argv))
+}
+
+// affectsSuspected reports whether argv is one of the exceptions in the package comment.
+func (o *Keys) affectsSuspected(argv [][]byte) bool {
 	switch {
 	case len(argv) < 3:
 		return false
@@ -99,9 +112,18 @@ func is(word []byte, names ...string) bool {
 func isKeepTTL(word []byte) bool { return replay.Is(word, "keepttl") }
 
 // Do runs in tx a command for which Affects is true. If the command would omit a key that Allow rejects, it returns
-// an error that matches rdb.ErrUnsupported.
+// an error that matches rdb.ErrUnsupported. It may also return ErrSkipped.
 func (o *Keys) Do(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
+	if o.affectsTracked(argv) {
+		return o.doTracked(ctx, run, tx, argv)
+	}
+	return o.doSuspected(ctx, run, tx, argv)
+}
+
+func (o *Keys) doSuspected(ctx context.Context, run *replay.Runner, tx *engine.Tx, argv [][]byte) error {
 	switch {
+	case !o.affectsSuspected(argv):
+		return run.Do(ctx, tx, argv)
 	case is(argv[0], "set"):
 		if slices.ContainsFunc(argv[3:], isKeepTTL) {
 			if err := o.Check(tx, engine.KeyOf(argv[1]).In(run.DB())); err != nil {
@@ -153,7 +175,13 @@ func (o *Keys) restore(ctx context.Context, run *replay.Runner, tx *engine.Tx, a
 	if _, cause := rdb.ReadPayload(argv[3]); !errors.As(cause, &unsupported) || strings.HasPrefix(unsupported.What, "key metadata") {
 		return err // the value itself may be supported
 	}
-	return o.overwrite(tx, engine.KeyOf(argv[1]).In(run.DB()), unsupported)
+	k := engine.KeyOf(argv[1]).In(run.DB())
+	if _, ok := rdbfile.Skipped(unsupported.Skipped).SupportedKind(); ok {
+		return o.omitAs(tx, k, unsupported.What)
+	}
+	unsupported.DB = k.DB
+	unsupported.Key = string(k.B)
+	return o.overwrite(tx, k, unsupported)
 }
 
 // overwrite deletes k, which the server has given a value of an unsupported type. It returns the error rejected if
