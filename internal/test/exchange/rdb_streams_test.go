@@ -101,6 +101,8 @@ var unknown = map[string][]string{
 	"redis-server": {"active-time"},
 	"redis-8.6":    redis8Fields,
 	"redis-8.8":    redis8Fields,
+	"redis-8.10":   append([]string{"radix-tree-nodes"}, redis8Fields...), // its tree has fewer nodes
+	"redis-8.12":   append([]string{"radix-tree-nodes"}, redis8Fields...),
 }
 
 // startAny starts redis-server, or one of oracle.OtherVersions.
