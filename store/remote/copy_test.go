@@ -38,8 +38,9 @@ func TestCopyFromCurrentServers(t *testing.T) {
 			to := oracle.NodeAt(t, oracle.StartOther(t, "redis-8.0")) // lacks these encodings too
 			dst := local(t)
 			require.NoError(t, remote.Copy(t.Context(), dst, open(t, remote.Options{}, from.Addr), remote.CopyOptions{}))
+			older := open(t, remote.Options{}, to.Addr)
 			for _, src := range []*store.Store{dst, open(t, remote.Options{}, from.Addr)} {
-				require.NoError(t, remote.Copy(t.Context(), open(t, remote.Options{}, to.Addr), src, remote.CopyOptions{Replace: true}))
+				require.NoError(t, remote.Copy(t.Context(), older, src, remote.CopyOptions{Replace: true}))
 				require.Equal(t, c.want, to.Must(c.read))
 			}
 		})
@@ -50,6 +51,7 @@ func TestCopyNeverDropsMemberTTL(t *testing.T) {
 	from := oracle.NodeAt(t, oracle.StartOther(t, "redis-8.12"))
 	to := oracle.NodeAt(t, oracle.StartOther(t, "redis-8.12"))
 	src := open(t, remote.Options{}, from.Addr)
+	dst := open(t, remote.Options{}, to.Addr)
 	for _, length := range []int{1, largeLength} {
 		from.Must("DEL k")
 		from.Must("EVAL", "for i = 1, ARGV[1] do redis.call('SADD', KEYS[1], i) end", "1", "k", strconv.Itoa(length))
@@ -61,7 +63,7 @@ func TestCopyNeverDropsMemberTTL(t *testing.T) {
 		require.ErrorContains(t, err, `key "k"`)
 		require.ErrorContains(t, err, "a set with a member that has a TTL")
 
-		require.NoError(t, remote.Copy(t.Context(), open(t, remote.Options{}, to.Addr), src, remote.CopyOptions{Replace: true}))
+		require.NoError(t, remote.Copy(t.Context(), dst, src, remote.CopyOptions{Replace: true}))
 		require.Contains(t, to.Ask("SPEXPIRETIME k MEMBERS 1 1"), farFuture)
 	}
 }

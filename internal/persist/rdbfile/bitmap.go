@@ -40,8 +40,12 @@ func (bitmap) begin(v *value) {
 		v.in.corruptAt(at, "Roaring bitmap is malformed")
 		return
 	}
-	v.bits = d.bits
 	v.key(int64(n))
+	if g, ok := v.to.(*collector); ok { // a copy would touch every page before RESTORE has checked the memory limit
+		g.value.Elements = [][]byte{d.bits}
+		return
+	}
+	v.bits = d.bits
 	bitmap{}.step(v)
 }
 

@@ -100,8 +100,8 @@ func FuzzReader(f *testing.F) {
 	for p := range currentPayloads {
 		f.Add([]byte("REDIS0017\xf1" + named("k", p) + "\xff"))
 	}
-	f.Add([]byte("REDIS0017" + template5 + named("a", "\x20\x05\x01v\x01w") + named("b", "\x1e"+listpackOf("5", "v", "w")) +
-		named("c", "\x23"+noTime+"\x01\x01\x01a") + "\xff"))
+	f.Add([]byte("REDIS0017" + template5 + named("a", "\x20\x05\x01v\x01w") +
+		named("b", "\x1e"+listpackOf("5", "v", "w")) + named("c", "\x23"+noTime+"\x01\x01\x01a") + "\xff"))
 	f.Add([]byte("VALKEY081" + named("k", "\x17\x01\x01p\x01\x01f\x01v") + "\xff"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = binary.LittleEndian.AppendUint64(slices.Clip(b), crcUpdate(0, b))

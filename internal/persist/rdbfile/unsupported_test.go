@@ -114,7 +114,9 @@ func TestSkipFuncDecidesForEachKey(t *testing.T) {
 }
 
 func TestNewerFileIsRead(t *testing.T) {
-	for head, newer := range map[string]bool{"REDIS0017": false, "REDIS0018": true, "REDIS0080": true, "VALKEY080": false, "VALKEY082": true} {
+	for head, newer := range map[string]bool{
+		"REDIS0017": false, "REDIS0018": true, "REDIS0080": true, "VALKEY081": false, "VALKEY082": true,
+	} {
 		_, report, err := readAll(fileOf(head, plainKey), Options{})
 		require.NoError(t, err, head)
 		require.Equal(t, newer, report.Newer, head)

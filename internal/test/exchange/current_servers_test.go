@@ -66,7 +66,8 @@ func listMoves() (writes string) {
 		for _, options := range []string{"", "COUNT 3 OBO", "EXACTLY 2 BULK", "COUNT 9 BULK"} {
 			n++
 			writes += fmt.Sprintf(`RPUSH a%[1]d 1 2 3 4 5; RPUSH b%[1]d x; LMOVEM a%[1]d b%[1]d %[2]s %[3]s
-				RPUSH c%[1]d 1 2 3 4; PEXPIREAT c%[1]d 4102444800000; LMOVEM c%[1]d c%[1]d %[2]s %[3]s;`, n, ends, options)
+				RPUSH c%[1]d 1 2 3 4; PEXPIREAT c%[1]d 4102444800000
+				LMOVEM c%[1]d c%[1]d %[2]s %[3]s;`, n, ends, options)
 		}
 	}
 	return writes + "RPUSH d 1 2 3; BLMOVEM d e LEFT LEFT 0 COUNT 2 BULK;"
@@ -143,7 +144,8 @@ func (s sample) requireImports(t *testing.T, dir string) {
 			to := newStore(t)
 			path := filepath.Join(dir, name)
 			if name != "dump.rdb" {
-				_, err := to.ImportAOF(t.Context(), path, store.AOFOptions{Options: aof.Options{Skip: skip}, Selection: selection})
+				o := store.AOFOptions{Options: aof.Options{Skip: skip}, Selection: selection}
+				_, err := to.ImportAOF(t.Context(), path, o)
 				return to, err
 			}
 			f, err := os.Open(path)
@@ -185,8 +187,8 @@ func TestCurrentServers(t *testing.T) {
 	for _, s := range testenv.Short(samples(), samples()[1:2]) {
 		t.Run(s.name, func(t *testing.T) {
 			dir := t.TempDir()
-			p := oracle.NodeAt(t, oracle.StartOther(t, s.server, "--dir", dir, "--appendonly", "yes", "--appendfsync", "no",
-				"--repl-diskless-sync-delay", "0"))
+			p := oracle.NodeAt(t, oracle.StartOther(t, s.server, "--dir", dir, "--appendonly", "yes",
+				"--appendfsync", "no", "--repl-diskless-sync-delay", "0"))
 			if reply := p.Ask("CONFIG SET " + s.config); reply != "+OK" {
 				require.Equal(t, "zstd", s.name, reply)
 				t.Skip("this build of Valkey lacks Zstandard")
@@ -299,7 +301,9 @@ func TestNoEvictFlagIsReported(t *testing.T) {
 
 func TestValueComputedFromOmittedSetIsOmitted(t *testing.T) {
 	const start = "SADD plain a; SET result old; SADDEX timed PXAT 4102444800000 MEMBERS 1 b;"
-	for _, line := range []string{"SUNIONSTORE result plain timed", "ZUNIONSTORE result 1 timed", "SORT timed ALPHA STORE result"} {
+	for _, line := range []string{
+		"SUNIONSTORE result plain timed", "ZUNIONSTORE result 1 timed", "SORT timed ALPHA STORE result",
+	} {
 		report, err := importLines(t, start+line+"; SADD result c", store.AOFOptions{Options: aof.Options{Skip: true}})
 		require.NoError(t, err, line)
 		require.EqualValues(t, 1, report.Keys, line)
@@ -314,8 +318,9 @@ func TestValueComputedFromOmittedSetIsOmitted(t *testing.T) {
 
 func TestMalformedMovesLoseNoElements(t *testing.T) {
 	for _, line := range []string{
-		"LMOVEM list zset LEFT LEFT", "LMOVEM list b UP LEFT", "LMOVEM list b LEFT", "LMOVEM list b LEFT LEFT COUNT x OBO",
-		"LMOVEM list", "ZMOVE zset list MIN", "ZMOVE zset b BYSCORE 1", "ZMOVE zset b BYSCORE x y", "ZMOVE zset b MID",
+		"LMOVEM list zset LEFT LEFT", "LMOVEM list b UP LEFT", "LMOVEM list b LEFT", "LMOVEM list",
+		"LMOVEM list b LEFT LEFT COUNT x OBO",
+		"ZMOVE zset list MIN", "ZMOVE zset b BYSCORE 1", "ZMOVE zset b BYSCORE x y", "ZMOVE zset b MID",
 		"ZMOVEMEMBER zset list MEMBERS 1 a", "ZMOVEMEMBER zset b MEMBERS 2 a", "ZMOVEMEMBER zset b GT MEMBERS 1 a",
 		"SADDEX b MEMBERS", "BLESS", "BITCONVERT list", "BITROAROP AND",
 	} {

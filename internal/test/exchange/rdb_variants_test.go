@@ -98,7 +98,7 @@ func TestStoreWarnsOfNewerVersion(t *testing.T) {
 	report, err := s.Import(t.Context(), strings.NewReader(file), store.ImportOptions{})
 	require.NoError(t, err)
 	require.True(t, report.Newer)
-	require.NoError(t, s.RestoreKey(t.Context(), "new", []byte("\x00\x01v\x0f\x00\x00\x00\x00\x00\x00\x00\x00\x00"), store.RestoreOptions{}))
+	require.NoError(t, s.RestoreKey(t.Context(), "new", []byte("\x00\x01v\x12\x00\x00\x00\x00\x00\x00\x00\x00\x00"), store.RestoreOptions{}))
 	require.NoError(t, s.Close())
 	require.Equal(t, 2, log.Count("version=99"), "expected one warning for each load")
 	require.Equal(t, 1, log.Count("DUMP payload has a newer RDB version"))

@@ -82,7 +82,8 @@ func layers() []row {
 		{"internal/lua", []string{"internal/base/ctxcall", "internal/base/libm", "internal/wire", "internal/lua/shebang"}},
 		{"internal/test/oracle", []string{"internal/hashslot", "internal/wire", "internal/base/splitargs", "internal/test/testenv"}},
 		{"persist/...", []string{"internal/effect", "internal/persist/vfs/...", xxhash, msgpack}},
-		{"internal/persist/...", []string{"internal/wire/bufpool", "persist/...", "internal/effect", "internal/persist/vfs/...", "internal/ds/...", "internal/lua/shebang", xxhash}},
+		{"internal/persist/...", []string{"internal/wire/bufpool", "persist/...", "internal/effect", "internal/persist/vfs/...", "internal/ds/...", "internal/lua/shebang", xxhash,
+			"github.com/klauspost/compress/zstd"}},
 		{"persist/appendlog", []string{"persist/...", "internal/persist/..."}},
 		{"persist/rdb", []string{"persist/...", "internal/persist/...", "internal/persist/vfs/..."}},
 		{"persist/persisttest", []string{"persist/...", "internal/effect", "internal/ds/..."}},
@@ -159,7 +160,8 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/protected", "internal/engine/runner", "internal/wire"}},
 		{"store/remote/internal/turn", []string{"internal/hashslot", "internal/command", "internal/command/reply", "internal/engine", "internal/engine/protected"}},
 		{"store/remote", []string{"internal/handles", "store/remote/internal/turn", "internal/bridge/scripterr", "internal/base/overcommit", "internal/engine/protected", "internal/persist/durable", "internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
-			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/hashslot", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
+			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/hashslot", "internal/wire/transport", "internal/wire",
+			"persist/...", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",
 			"types", "types/queue", "store", "replicate/psync", "*"}}, // in its own module
 		{"internal/test/storetest", []string{"types", "types/table", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},

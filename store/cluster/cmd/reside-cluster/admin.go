@@ -169,7 +169,9 @@ func (a *app) restore() *cli.Command {
 		if err != nil {
 			return err
 		}
-		if head, _ := in.Peek(len("VALKEY")); strings.HasPrefix(string(head), "REDIS") || string(head) == "VALKEY" {
+		head, _ := in.Peek(len("VALKEY"))
+		isCompressedRDB := strings.HasPrefix(string(head), "VCS\x01")
+		if strings.HasPrefix(string(head), "REDIS") || string(head) == "VALKEY" || isCompressedRDB {
 			_ = in.Close()
 			return fmt.Errorf("cannot restore %s: it is an RDB file; use reside convert to create a backup from it", s.arg)
 		}
