@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/aoftest"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/aof"
@@ -330,4 +331,15 @@ func TestMalformedMovesLoseNoElements(t *testing.T) {
 		require.EqualValues(t, 2, report.Keys, line)
 		require.Len(t, report.Skipped, 1, line)
 	}
+}
+
+func TestOmittedBitmapIsNotCreatedAgain(t *testing.T) {
+	zeros := strings.Repeat("\x00", 8)
+	gibibyte := "\x21\x80\x40\x00\x00\x00" + "\x08" + zeros + "\x11\x00" + zeros // no bits are set, and it has no CRC
+	text := aoftest.Command("RESTORE", "k", "0", gibibyte) + aoftest.Command("SETBIT", "k", "1", "1")
+	_, err := importText(t, newStore(t), text, store.AOFOptions{})
+	require.ErrorContains(t, err, `the key "k" of database 0 is a Roaring bitmap`)
+	report, err := importText(t, newStore(t), text, store.AOFOptions{Options: aof.Options{Skip: true}})
+	require.NoError(t, err)
+	require.Zero(t, report.Keys)
 }
