@@ -140,7 +140,25 @@ func (redisImporter) load(ctx context.Context, s *Store, path string, progress f
 	// As Redis does, the import accepts an AOF that a crash has cut off in the middle of a command.
 	s.eng.Log().Emit("import", slog.LevelInfo, "Redis's data imported",
 		"file", path, "keys", report.Keys, "incomplete_tail", report.Cut != nil)
+	if omitted := omissions(report); len(omitted) > 0 {
+		s.eng.Log().Emit("import metadata", slog.LevelWarn, "Redis's data imported without some metadata",
+			"omitted", strings.Join(omitted, "; "))
+	}
 	return nil
+}
+
+// omissions describes what an import has left out. Without the option Skip, that is only metadata.
+func omissions(report AOFReport) (all []string) {
+	if report.Snapshot != nil {
+		for _, item := range report.Snapshot.Skipped {
+			all = append(all, item.What)
+		}
+	}
+	for _, command := range report.Skipped {
+		all = append(all, command.Name)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // checkImported returns an error unless s has imported the data at path. That may have been removed since.

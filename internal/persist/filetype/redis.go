@@ -82,5 +82,5 @@ func hasRDBHeader(path string) bool {
 		return false
 	}
 	magic := strings.TrimRight(string(head[:]), "0123456789")
-	return magic == "REDIS" || magic == "VALKEY"
+	return magic == "REDIS" || magic == "VALKEY" || strings.HasPrefix(magic, "VCS\x01") // the last is compressed
 }

@@ -1,7 +1,9 @@
 package exchange
 
 import (
+	"bytes"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +14,31 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
+
+func TestImportFromWarnsOfOmittedMetadata(t *testing.T) {
+	for _, name := range []string{"dump.rdb", "log.aof"} {
+		data, err := os.ReadFile(filepath.Join("testdata/redis-8.12", name))
+		require.NoError(t, err)
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+		var log bytes.Buffer
+		o := store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+		o.Durability.ImportFrom = store.RedisData(name)
+		s, err := store.Open(dir, o)
+		require.NoError(t, err)
+		require.NoError(t, s.Close())
+		require.Regexp(t, "WARN.*without some metadata.*(NO-EVICT|BLESS)", log.String())
+	}
+}
+
+func TestOpenRecognizesCompressedDump(t *testing.T) {
+	data, err := os.ReadFile("testdata/lz4/dump.rdb")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "state"), data, 0o600))
+	_, err = store.Open(dir, store.Options{})
+	require.ErrorIs(t, err, fs.ErrExist)
+}
 
 // TestImportFromAcceptsDumpAndAOFOfOneMoment checks that Open finds the two files of a real server equal.
 func TestImportFromAcceptsDumpAndAOFOfOneMoment(t *testing.T) {
