@@ -14,9 +14,10 @@ import (
 
 // bucket implements persist.Bucket.
 type bucket struct {
-	client *minio.Core
-	name   string
-	prefix string // of all keys; empty, or ends with a slash
+	client      *minio.Core
+	credentials sdkCredentials // zero if Options has keys
+	name        string
+	prefix      string // of all keys; empty, or ends with a slash
 }
 
 var errUnsorted = asynclog.Errorf("the provider does not list objects in ascending order")
@@ -32,6 +33,9 @@ func (b *bucket) List(ctx context.Context, prefix, after string) iter.Seq2[strin
 // list yields the names of List, and returns its error.
 func (b *bucket) list(ctx context.Context, prefix, after string, yield func(string, error) bool) error {
 	if err := objectname.CheckPrefix(prefix); err != nil {
+		return err
+	}
+	if err := b.awaitCredentials(ctx); err != nil {
 		return err
 	}
 	o := minio.ListObjectsOptions{Prefix: b.prefix + prefix, FetchOwner: new(bool)}
@@ -61,6 +65,9 @@ func (b *bucket) list(ctx context.Context, prefix, after string, yield func(stri
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
 	if err := objectname.Check(name); err != nil {
+		return b.failure("delete", name, err)
+	}
+	if err := b.awaitCredentials(ctx); err != nil {
 		return b.failure("delete", name, err)
 	}
 	err := b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})

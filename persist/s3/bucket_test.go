@@ -18,7 +18,6 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Every test passes these keys, so that none searches the machine for real credentials.
 const (
 	accessKey = "made-up-access-key"
 	secretKey = "made-up-secret-key"

@@ -69,7 +69,7 @@ func ifAbsent() minio.PutObjectOptions {
 }
 
 func (b *bucket) putWhole(ctx context.Context, name string, content io.ReaderAt, size int64) error {
-	return send(ctx, io.NewSectionReader(content, 0, size), func(body io.Reader, digest string) error {
+	return b.send(ctx, io.NewSectionReader(content, 0, size), func(body io.Reader, digest string) error {
 		info, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, digest, "", ifAbsent())
 		if err != nil {
 			return err
@@ -146,11 +146,14 @@ func (b *bucket) completeUpload(ctx context.Context, key, id string, content io.
 			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
 			return nil
 		}
-		if err := retry(ctx, func() error { return send(ctx, section, put) }); err != nil {
+		if err := retry(ctx, func() error { return b.send(ctx, section, put) }); err != nil {
 			return err
 		}
 	}
 	return retry(ctx, func() error {
+		if err := b.awaitCredentials(ctx); err != nil {
+			return err
+		}
 		_, err := b.client.CompleteMultipartUpload(ctx, b.name, key, id, parts, ifAbsent())
 		return err
 	})
@@ -180,7 +183,9 @@ func partBytes(size int64) int64 { return max(minPartBytes, (size-1)/maxParts+1)
 
 // send calls request with a reader of content and the value of its Content-MD5 header. Content that fails or is short
 // is detected before the request. content is not read after send has returned.
-func send(ctx context.Context, content *io.SectionReader, request func(body io.Reader, digest string) error) error {
+func (b *bucket) send(
+	ctx context.Context, content *io.SectionReader, request func(body io.Reader, digest string) error,
+) error {
 	body := &requestBody{ctx: ctx, content: io.NewSectionReader(content, 0, content.Size())}
 	defer body.detach()
 
@@ -193,6 +198,9 @@ func send(ctx context.Context, content *io.SectionReader, request func(body io.R
 		return errShortContent
 	}
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if err := b.awaitCredentials(ctx); err != nil {
 		return err
 	}
 	return request(body, base64.StdEncoding.EncodeToString(hash.Sum(nil)))

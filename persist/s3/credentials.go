@@ -2,156 +2,136 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"errors"
-	"io/fs"
+	"fmt"
 	"net/http"
-	"os"
+	"net/url"
 	"os/exec"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsretry "github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	"github.com/aws/smithy-go"
 	"github.com/minio/minio-go/v7/pkg/credentials"
-	"gopkg.in/ini.v1"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 )
 
-func credentialsOf(o Options) (*credentials.Credentials, error) {
-	if o.AccessKey != "" && o.SecretKey != "" {
-		return credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken), nil
-	}
-	if o.AccessKey != "" || o.SecretKey != "" || o.SessionToken != "" {
-		return nil, errors.New("s3: static credentials need both AccessKey and SecretKey")
-	}
-	return credentials.New(&chain{client: &http.Client{Transport: o.Transport, Timeout: roleTimeout}}), nil
+// sdkCredentials gives the S3 client the credentials of AWS's SDK, which caches and renews them.
+type sdkCredentials struct{ source aws.CredentialsProvider }
+
+// IsExpired reports true, so that the client does not cache the credentials a second time.
+func (sdkCredentials) IsExpired() bool { return true }
+
+func (c sdkCredentials) Retrieve() (credentials.Value, error) { return c.get(context.Background()) }
+
+func (c sdkCredentials) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	return c.get(cmp.Or(cc.Context, context.Background()))
 }
 
-// A chain takes credentials from the first source that is configured. Unlike credentials.Chain, it does not try the
-// next source after a failure, because that would act under another identity.
-type chain struct {
-	client  *http.Client // for roles and single sign-on
-	env     credentials.EnvAWS
-	profile credentials.FileAWSCredentials
-	role    credentials.IAM
-	current credentials.Provider // nil until a source has succeeded
-}
-
-func (c *chain) IsExpired() bool { return c.current == nil || c.current.IsExpired() }
-
-func (c *chain) Retrieve() (credentials.Value, error) {
-	return c.RetrieveWithCredContext(&credentials.CredContext{})
-}
-
-func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	c.current = nil
-	source, description, err := c.source()
-	if err != nil {
-		return credentials.Value{}, err
-	}
-
-	// The client in cc accepts only the responses of S3.
-	own := *cc
-	own.Client = c.client
-	value, err := source.RetrieveWithCredContext(&own)
-	if err != nil {
-		return credentials.Value{}, asynclog.Errorf("found no credentials in %s: %s", description, sourceFailure(err))
-	}
-	if value.AccessKeyID == "" || value.SecretAccessKey == "" {
-		return credentials.Value{}, asynclog.Errorf("found no credentials in %s: a key is missing", description)
-	}
-	c.current = source
-	return value, nil
-}
-
-// source returns the first source that is configured, even if only in part, and its description.
-func (c *chain) source() (source credentials.Provider, description string, err error) {
-	if anySet("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_ACCESS_KEY", "AWS_SECRET_KEY") {
-		return &c.env, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", nil
-	}
-
-	inCredentials, err := hasDefaultIdentity("AWS_SHARED_CREDENTIALS_FILE", "credentials")
-	if err != nil {
-		return nil, "", err
-	}
-	inConfig, err := hasDefaultIdentity("AWS_CONFIG_FILE", "config")
-	if err != nil {
-		return nil, "", err
-	}
-	if inCredentials || inConfig || anySet("AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE") {
-		return &c.profile, `the profile "` + cmp.Or(os.Getenv("AWS_PROFILE"), "default") + `" (AWS_PROFILE)`, nil
-	}
-
+func (c sdkCredentials) get(ctx context.Context) (credentials.Value, error) {
+	keys, err := c.source.Retrieve(ctx)
 	switch {
-	case anySet("AWS_WEB_IDENTITY_TOKEN_FILE"):
-		return &c.role, "the role of AWS_WEB_IDENTITY_TOKEN_FILE", nil
-	case anySet("AWS_ROLE_ARN"):
-		return nil, "", asynclog.Errorf("AWS_ROLE_ARN is set without AWS_WEB_IDENTITY_TOKEN_FILE")
-	case anySet("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"):
-		return &c.role, "the container's role", nil
-	case anySet("AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"):
-		return nil, "", asynclog.Errorf("a container's token is set without AWS_CONTAINER_CREDENTIALS_FULL_URI")
+	case ctx.Err() != nil:
+		return credentials.Value{}, ctx.Err()
+	case err != nil:
+		return credentials.Value{}, &credentialsError{cause: withoutSecrets(err), temporary: isSourceBusy(err)}
+	case !keys.HasKeys():
+		return credentials.Value{}, &credentialsError{cause: "the response of " + keys.Source + " lacks a key"}
 	}
-	return &c.role, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the shared files or the machine's role", nil
+	return credentials.Value{
+		AccessKeyID:     keys.AccessKeyID,
+		SecretAccessKey: keys.SecretAccessKey,
+		SessionToken:    keys.SessionToken,
+		SignerType:      credentials.SignatureV4,
+	}, nil
 }
 
-func anySet(variables ...string) bool {
-	return slices.ContainsFunc(variables, func(name string) bool { return os.Getenv(name) != "" })
+// awaitCredentials waits until the SDK has valid credentials or ctx is done. It precedes the client's requests,
+// because the client would wait for a renewal under a mutex, where other callers cannot be canceled.
+func (b *bucket) awaitCredentials(ctx context.Context) error {
+	if b.credentials.source == nil {
+		return nil
+	}
+	_, err := b.credentials.get(ctx)
+	return err
 }
 
-// identityKey matches the settings of a profile that select an identity, in contrast to a region, for example.
-var identityKey = regexp.MustCompile(`^(aws_(access|secret|session)_|sso_|role_arn|credential_process|login_session)`)
+// A credentialsError is a failure to get credentials. It does not wrap the SDK's error, which may contain secrets.
+type credentialsError struct {
+	cause     string
+	temporary bool
+}
 
-// hasDefaultIdentity reports whether the default profile in a shared file selects an identity. The file is named by
-// the environment variable, or else is ~/.aws/base, which need not exist.
-func hasDefaultIdentity(variable, base string) (bool, error) {
-	path := os.Getenv(variable)
-	if path == "" {
-		home, _ := os.UserHomeDir() // a service may have none
-		path = filepath.Join(home, ".aws", base)
-		_, err := os.Stat(path)
-		exists := home != "" && err == nil
-		if !exists {
-			return false, nil
+func (e *credentialsError) Error() string  { return "found no AWS credentials: " + e.cause }
+func (e *credentialsError) Public() string { return e.Error() }
+
+// isSourceBusy reports whether a source of credentials has failed temporarily.
+func isSourceBusy(err error) bool {
+	// The SDK's last resort is EC2's metadata service, which on any other machine never responds.
+	operation, ok := errors.AsType[*smithy.OperationError](err)
+	if ok && operation.ServiceID == imds.ServiceID && statusOf(err) == 0 {
+		return false
+	}
+	return statusOf(err) == http.StatusTooManyRequests || errors.Is(err, context.DeadlineExceeded) ||
+		awsretry.IsErrorRetryables(awsretry.DefaultRetryables).IsErrorRetryable(err).Bool()
+}
+
+// An httpError is an error of the SDK for a request. Its status is 0 if there was no response.
+type httpError interface {
+	error
+	HTTPStatusCode() int
+}
+
+// statusOf returns the HTTP status in an error of the SDK, or 0.
+func statusOf(err error) int {
+	if response, ok := errors.AsType[httpError](err); ok {
+		return response.HTTPStatusCode()
+	}
+	return 0
+}
+
+// withoutSecrets returns the text of an error of the SDK. The part that may quote a URL, a response or the output of
+// a program is replaced by a description.
+func withoutSecrets(err error) string {
+	for inner := err; inner != nil; inner = errors.Unwrap(inner) {
+		switch inner.(type) { //nolint:errorlint // the outermost of these errors
+		case *processcreds.ProviderError, httpError, smithy.APIError, *smithy.DeserializationError, *url.Error:
+			steps, _, found := strings.Cut(err.Error(), inner.Error())
+			if !found {
+				steps = ""
+			}
+			return steps + describeSourceError(inner)
 		}
 	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return false, asynclog.Errorf("cannot read the shared %s file (%s): %v", base, variable, err)
-	}
-	file, err := ini.Load(text)
-	if err != nil {
-		// The parser's error quotes a line, which may hold a key.
-		return false, asynclog.Errorf("cannot parse the shared %s file %s", base, path)
-	}
-	keys := slices.Concat(file.Section("default").KeyStrings(), file.Section("profile default").KeyStrings())
-	return slices.ContainsFunc(keys, identityKey.MatchString), nil
+
+	// The SDK starts some causes on a new line. Any other line continues a quoted setting, and may be a misplaced key.
+	text, _, _ := strings.Cut(strings.ReplaceAll(err.Error(), ": \n ", ": "), "\n")
+	return text
 }
 
-// safeText matches the beginnings of the client's errors that quote neither a file nor the body of a response.
-var safeText = regexp.MustCompile(`^(profile (has|defines) .*|cached SSO token is expired.*|invalid credential process` +
-	`|fetching SSO role credentials: \d{3}|uri host is not a loopback address|No IAM roles attached|\d{3}\b)`)
-
-// sourceFailure describes the error of a source of credentials without secrets.
-func sourceFailure(err error) string {
-	var (
-		file    *fs.PathError
-		start   *exec.Error
-		exit    *exec.ExitError
-		refusal credentials.ErrorResponse
-	)
-	switch {
-	case errors.As(err, &file):
-		return file.Error()
-	case errors.As(err, &start):
-		return "credential_process: " + start.Err.Error()
-	case errors.As(err, &exit):
+// describeSourceError describes the failure of a request or a program that provides credentials.
+func describeSourceError(err error) string {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return "credential_process: " + exit.Error()
-	case errors.As(err, &refusal) && identifier.MatchString(refusal.STSError.Code):
-		return refusal.STSError.Code
-	case strings.HasPrefix(err.Error(), `section "`):
-		return "the shared files have no such profile"
 	}
-	return cmp.Or(causeOf(err), safeText.FindString(err.Error()), asynclog.Cause(err))
+	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok {
+		return "credential_process has not printed valid credentials"
+	}
+	if refusal, ok := errors.AsType[smithy.APIError](err); ok && identifier.MatchString(refusal.ErrorCode()) {
+		return refusal.ErrorCode()
+	}
+	if status := statusOf(err); status >= http.StatusMultipleChoices {
+		return fmt.Sprintf("HTTP %d", status)
+	}
+	if _, ok := errors.AsType[*smithy.DeserializationError](err); ok {
+		return "the response is malformed"
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok && request.Op == "parse" {
+		return "check AWS_CONTAINER_CREDENTIALS_FULL_URI and the endpoints"
+	}
+	return cmp.Or(causeOf(err), asynclog.Cause(err))
 }

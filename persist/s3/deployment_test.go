@@ -115,7 +115,7 @@ func startInstance(t *testing.T, url string, o Options) *instance {
 	t.Cleanup(cancel)
 	dir := t.TempDir()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestDeploymentsOnSeaweedFS$")
-	cmd.Env = []string{writerURL + "=" + url, writerEndpoint + "=" + o.Endpoint, writerDir + "=" + dir}
+	cmd.Env = isolatedEnv(dir, writerURL+"="+url, writerEndpoint+"="+o.Endpoint, writerDir+"="+dir)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = killedWithParent
 	input, err := cmd.StdinPipe()

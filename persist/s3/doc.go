@@ -16,18 +16,22 @@
 // To check a provider, run persisttest.TestBucket on an unused prefix. With an administrator's keys, SeaweedFS creates
 // a missing bucket at the first upload.
 //
-// For a provider other than Amazon, set [Options.Endpoint] or the environment variable AWS_ENDPOINT_URL_S3.
+// For a provider other than Amazon, set [Options.Endpoint], the environment variable AWS_ENDPOINT_URL_S3, or the
+// profile's endpoint_url.
 //
 // # Credentials
 //
-// Unless [Options] has keys, the first request takes them from the first of these sources that is configured:
+// Unless [Options] has keys, AWS's SDK for Go finds the credentials, and renews them before they expire. It takes the
+// first of these sources that is configured:
 //
-//  1. The environment variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
-//  2. The shared files, usually ~/.aws/credentials and ~/.aws/config. AWS_PROFILE selects the profile.
-//  3. The role of the EKS pod, ECS task or EC2 instance. These credentials are renewed before they expire.
+//  1. The environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if both are set.
+//  2. The web identity in AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, as in an EKS pod.
+//  3. The profile in the shared files, usually ~/.aws/credentials and ~/.aws/config. AWS_PROFILE selects it. It may
+//     have keys, a role to assume, single sign-on or a credential_process, but cannot ask for an MFA code.
+//  4. The role of the container or the EC2 instance.
 //
-// If that source fails, as with a mistyped profile or only one of the two keys, the request fails with the cause. The
-// later sources are not tried.
+// If that source fails, the request fails with the cause, and the later sources are not tried. To assume a role at
+// another provider than Amazon, set AWS_ENDPOINT_URL_STS: the SDK does not use the bucket's endpoint for that.
 //
 // # Permissions
 //

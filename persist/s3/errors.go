@@ -87,6 +87,9 @@ func kindOf(response minio.ErrorResponse) error {
 func (e *bucketError) Temporary() bool { return isTemporary(e.err) }
 
 func isTemporary(err error) bool {
+	if source, ok := errors.AsType[*credentialsError](err); ok {
+		return source.temporary
+	}
 	response := responseOf(err)
 	if isFull(response) {
 		return false

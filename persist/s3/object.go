@@ -89,6 +89,9 @@ type download struct {
 
 // get requests byteRange, which must start at o.offset.
 func (o *object) get(byteRange string) (download, error) {
+	if err := o.bucket.awaitCredentials(o.ctx); err != nil {
+		return download{}, err
+	}
 	var options minio.GetObjectOptions
 	options.Set("Range", byteRange)
 	body, info, header, err := o.bucket.client.GetObject(o.ctx, o.bucket.name, o.bucket.prefix+o.name, options)

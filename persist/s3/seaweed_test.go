@@ -78,7 +78,7 @@ func startSeaweed(t *testing.T) *seaweed {
 	require.NoError(t, err)
 	cmd := exec.Command(program, args...)
 	cmd.Dir = dir
-	cmd.Env = []string{"HOME=" + dir, "TMPDIR=" + dir} // hides the user's configuration and credentials
+	cmd.Env = isolatedEnv(dir, "TMPDIR="+dir)
 	cmd.Stdout = output
 	cmd.Stderr = output
 	cmd.SysProcAttr = killedWithParent
@@ -112,7 +112,7 @@ func (s *seaweed) awaitBucket(ctx context.Context, t *testing.T) {
 	defer cancel()
 	admin := s.options
 	admin.AccessKey = adminKey
-	client, err := newClient(admin)
+	client, err := newClient(admin, settings{})
 	require.NoError(t, err)
 	url, o := s.newURL()
 	b := mustOpen(t, url, o)

@@ -106,7 +106,8 @@ func testLostMachines(t *testing.T, url string, o Options) {
 	var restored int64
 	for range 10 {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestStoreOnSeaweedFS$")
-		cmd.Env = []string{writerURL + "=" + url, writerEndpoint + "=" + o.Endpoint, writerDir + "=" + t.TempDir()}
+		dir := t.TempDir()
+		cmd.Env = isolatedEnv(dir, writerURL+"="+url, writerEndpoint+"="+o.Endpoint, writerDir+"="+dir)
 		cmd.SysProcAttr = killedWithParent
 		output, err := cmd.StdoutPipe()
 		require.NoError(t, err)

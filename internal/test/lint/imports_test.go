@@ -92,7 +92,8 @@ func layers() []row {
 		{"internal/persist/backup", []string{"internal/persist/...", "persist/...", "internal/base/ctxcall", "internal/persist/vfs/...", xxhash, msgpack, s2}},
 		{"persist/bucket", []string{"persist/...", "internal/persist/backup", "internal/persist/vfs/..."}},
 		{"persist/s3/...", []string{"persist/...", "github.com/minio/minio-go/v7",
-			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils", "gopkg.in/ini.v1"}}, // in its own module
+			"github.com/minio/minio-go/v7/pkg/credentials", "github.com/minio/minio-go/v7/pkg/s3utils",
+			"github.com/aws/aws-sdk-go-v2/...", "github.com/aws/smithy-go/..."}}, // in its own module
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
 		{"internal/engine", []string{"internal/ds/...", "internal/wire/bufpool", "internal/effect", "internal/engine/protected", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/base/pacer", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
 		{"internal/persist/durable/decompress", []string{"persist/...", "github.com/klauspost/compress/..."}},

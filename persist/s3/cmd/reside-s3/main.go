@@ -1,6 +1,7 @@
 // Command reside-s3 is the program reside with support for continuous backups in S3-compatible storage. The commands
 // past, log and verify, and the directive backup-to, also accept a URL of the form s3://bucket/prefix. The credentials
-// and the endpoint come from the environment, as package s3 describes. store/cmd/reside/README.md is the manual.
+// and the endpoint come from the environment and AWS's shared files, as package s3 describes.
+// store/cmd/reside/README.md is the manual.
 package main
 
 import (

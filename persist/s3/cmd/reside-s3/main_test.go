@@ -78,6 +78,7 @@ func TestCommandsUseS3(t *testing.T) {
 
 		// This is the whole environment, so that the program searches neither for credentials nor for a proxy.
 		cmd.Env = []string{
+			"HOME=" + dir, "AWS_EC2_METADATA_DISABLED=true",
 			"AWS_ENDPOINT_URL=" + service.URL, "AWS_REGION=us-east-1",
 			"AWS_ACCESS_KEY_ID=made-up-access-key", "AWS_SECRET_ACCESS_KEY=made-up-secret-key",
 		}
