@@ -17,7 +17,8 @@ type ExportOptions struct {
 	// Version is the RDB format version, from 9 to 14. Hash fields with TTLs need version 12; with an older
 	// version, Export returns rdb.ErrTooOld for them. Streams lose the metadata that Version cannot hold, such as
 	// idempotent IDs before version 13, which the report lists. The default is to keep all data, in the oldest
-	// encodings that hold it; the report's MinVersion then tells which servers can load the file.
+	// encodings that hold it; the report's MinVersion then tells which servers can load the file. Version 14 also
+	// avoids a bug with streams in the early releases of Redis 8.8 and 8.10; see persist/README.md.
 	Version int
 	// Compress compresses strings with LZF, as Redis does. The file is smaller, but takes longer to write. The
 	// default is false.

@@ -44,7 +44,17 @@ type transferFormat struct {
 	modules  bool
 	direct   bool // diskless: sent while it is produced, with an EOF mark
 	noKeys   bool
+	reader   transferReader
 }
+
+// A transferReader is the kind of program that loads a transfer.
+type transferReader uint8
+
+const (
+	replicaOfVersion transferReader = iota // a replica that needs the format of transferFormat.version
+	anyServer                              // a client saves the file, as redis-cli --rdb does
+	residePeer
+)
 
 // minSyncDelay is the minimum time that a transfer waits for other replicas to join.
 const minSyncDelay = 20 * time.Millisecond
@@ -60,10 +70,13 @@ func (n *Node) joinTransfer(replica *Replica) {
 	switch {
 	case replica.RDBOnly, replica.NoKeys:
 		format.version = propagate.Redis88
+		format.reader = anyServer
 	case n.config.LeaveOut && n.link == nil:
 		// The snapshot must omit the same data as the stream, which is encoded for the configured version.
 		format.version = n.config.Version
 		format.leaveOut = true
+	case replica.Name != "" && format.version >= propagate.Redis88:
+		format.reader = residePeer
 	}
 
 	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == format })
@@ -230,12 +243,15 @@ func (t *transfer) checkVersion(about persist.Snapshot) error {
 // options returns the RDB writer options for the replicas' Redis version.
 func (f transferFormat) options(about persist.Snapshot) rdbfile.Options {
 	o := rdbfile.Options{NoFieldDeadlines: f.version < propagate.Redis74}
+	o.ExactCounters = f.reader == residePeer
 	switch {
+	case f.reader != replicaOfVersion: // the oldest encodings that hold all data
 	case f.version < propagate.Redis70:
 		o.Version = 9
 	case f.version == propagate.Redis70:
 		o.Version = 10
-	case f.version >= propagate.Redis88: // the oldest encodings that hold all data
+	case f.version >= propagate.Redis88:
+		o.Version = 14
 	case about.Timed > 0 && !o.NoFieldDeadlines:
 		o.Version = 12
 	default:

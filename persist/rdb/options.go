@@ -27,7 +27,8 @@ type Options struct {
 	//
 	// The default is version 9, which Redis 5 and later load, or version 12 (Redis 7.4) if any hash has field TTLs.
 	// With the default, however, streams are encoded for Redis 7.0 and later, streams with consumers for 7.2, those
-	// with idempotent IDs for 8.6, and those with released entries for 8.8.
+	// with idempotent IDs for 8.6, and those with released entries for 8.8. A Writer corrects the counters of a
+	// stream that Redis would reject: entries-added is at least the length, and entries-read at most entries-added.
 	Version int
 	// Compress makes a Writer compress strings longer than 20 bytes with LZF when that shortens them, as Redis
 	// does. Files are smaller but take longer to write. The default is false.

@@ -367,10 +367,10 @@ func (s *Stream) lastGroup() *Group {
 func (s *Stream) addGroup(p *Piece) bool {
 	last := s.lastGroup()
 	outOfOrder := last != nil && last.Name >= string(p.Rest)
-	if !s.made || outOfOrder || p.Numbers[0] > math.MaxInt64+1 {
+	if !s.made || outOfOrder {
 		return false
 	}
-	s.SetGroup(p.Rest, p.ID, int64(p.Numbers[0]-1))
+	s.SetGroup(p.Rest, p.ID, max(int64(p.Numbers[0]-1), Unknown)) // in Redis, the counter can overflow
 	return true
 }
 

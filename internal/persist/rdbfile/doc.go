@@ -41,7 +41,8 @@
 // A value is a string, a count followed by that many elements, or, for a small collection, a single string that
 // packs all the elements (ziplist, listpack, intset or zipmap). Redis writes a list as a count followed by that
 // many packed strings. The Writer uses packed encodings only for streams: the plain encodings are no larger, need
-// no second pass to write or read, and are loaded by every Redis since 5.0.
+// no second pass to write or read, and are loaded by every Redis since 5.0. It copies a stream's listpacks, but gives
+// their backlen fields the form that servers expect in the declared version.
 //
 // The CRC covers all preceding bytes. A CRC of 0, which Redis writes with rdbchecksum no, is not verified, and
 // [Report.Unchecked] is set. Files before version 5 have no CRC. Only zeros may follow the end of such a file;

@@ -23,6 +23,9 @@ type Options struct {
 	// NoFieldDeadlines makes a Writer omit the TTLs of hash fields, so that hashes can be written in any version.
 	// The default is false.
 	NoFieldDeadlines bool
+	// ExactCounters makes a Writer keep the counters of streams even if they contradict each other, so that only
+	// Reside is sure to load the file. The default is false.
+	ExactCounters bool
 }
 
 func (o *Options) name() string {

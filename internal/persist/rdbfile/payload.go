@@ -44,6 +44,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	}
 	k.left = int64(len(v.Elements) / k.typ.parts)
 	how := k.chooseEncoding(v.Form, v.Elements)
+	e.version = max(how.version, how.payload, firstVersion)
 	e.buf = append(append(e.buf, byte(how.typ)), how.head...)
 	if !how.uncounted {
 		e.buf = appendLength(e.buf, uint64(k.left))
@@ -51,7 +52,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	if err := e.extend(v.Elements); err != nil {
 		return dst, err
 	}
-	return appendFoot(e.buf, start, uint16(max(how.version, how.payload, firstVersion))), nil
+	return appendFoot(e.buf, start, uint16(e.version)), nil
 }
 
 func appendFoot(b []byte, start int, version uint16) []byte {

@@ -3,8 +3,10 @@ package rdbfile
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
+	listpack "github.com/residedb/reside/internal/ds/packed"
 	"github.com/residedb/reside/internal/ds/stream"
 )
 
@@ -47,11 +49,17 @@ func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	return how
 }
 
+// hasCompactBacklens reports whether a file or payload that declares the given version has the compact form of
+// listpack.WithBacklens. The early releases of Redis 8.8 and 8.10 read only that form. Later ones convert it, but only
+// in the versions that those wrote.
+func hasCompactBacklens(version int) bool { return version == 14 || version == 15 }
+
 // streamWritten is the encoder's state for a stream: the counts still expected for the stream and its current
 // group.
 type streamWritten struct {
 	as                 streamLayout
 	blocks, groups     int64
+	maxRead            uint64 // limits the entries-read counters of the groups
 	pending, consumers uint64
 	waiting            []consumerWritten
 	released           []byte // IDs of the current group's released entries
@@ -89,13 +97,25 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 		ok = written.blocks > 0
 		written.blocks--
 		e.buf = piece.ID.AppendBinary(append(e.buf, stream.Size))
-		e.str(piece.Rest)
+		block, reason := listpack.WithBacklens(piece.Rest, hasCompactBacklens(e.version))
+		if reason != "" {
+			return fmt.Errorf("%w: %s", ErrInvalid, reason)
+		}
+		e.str(block)
 	case stream.StatePiece:
 		ok = written.blocks == 0
 		written.groups = int64(numbers[6])
 		e.numbers(numbers[3], piece.ID.Ms, piece.ID.Seq)
+		added := numbers[2]
+		written.maxRead = math.MaxInt64
+		if !e.opts.ExactCounters {
+			// XSETID, ENTRIESREAD and imports can leave any counters. Redis 8.12 refuses the whole file unless
+			// length <= entries added <= MaxInt64, and no group has read more entries than were added.
+			added = min(max(added, numbers[3]), math.MaxInt64)
+			written.maxRead = added
+		}
 		if written.as.counts {
-			e.numbers(numbers[4], numbers[5], numbers[0], numbers[1], numbers[2])
+			e.numbers(numbers[4], numbers[5], numbers[0], numbers[1], added)
 		}
 		e.numbers(numbers[6])
 	case stream.GroupPiece:
@@ -107,7 +127,7 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 		e.str(piece.Rest)
 		e.numbers(piece.ID.Ms, piece.ID.Seq)
 		if written.as.counts {
-			e.numbers(numbers[0] - 1)
+			e.numbers(min(numbers[0], written.maxRead+1) - 1) // the piece has 0 for an unknown count
 		}
 		e.numbers(numbers[1])
 		e.endGroup()

@@ -32,10 +32,12 @@ func realFiles(t testing.TB) string {
 }
 
 // serve starts a RESP server for s and returns its address.
-func serve(t testing.TB, s *store.Store) (addr string) {
+func serve(t testing.TB, s *store.Store) (addr string) { return serveWith(t, s, resp.Options{}) }
+
+func serveWith(t testing.TB, s *store.Store, o resp.Options) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	srv := resp.NewServer(s, resp.Options{})
+	srv := resp.NewServer(s, o)
 	go func() { _ = srv.Serve(l) }()
 	t.Cleanup(func() { _ = srv.Close() })
 	return l.Addr().String()
