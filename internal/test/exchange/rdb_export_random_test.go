@@ -125,6 +125,7 @@ type dataset struct {
 	keys     []storedKey
 
 	ambiguous bool // a stream has an element of 16,383 bytes
+	released  bool // a stream has entries that XNACK has released, which older versions give to a consumer
 	timed     bool // a hash has field TTLs
 }
 
@@ -151,6 +152,7 @@ func inspect(t *testing.T, c *oracle.Client) (d dataset) {
 			k.groups = inspector{t, c}.stream(p.key)
 		}
 		d.ambiguous = d.ambiguous || p.isAmbiguous()
+		d.released = d.released || p.version() == 14
 		d.timed = d.timed || k.fields != ""
 		d.keys = append(d.keys, k)
 	}
@@ -221,11 +223,19 @@ func (l *loader) checkDataset(t *testing.T, want dataset, version int, about str
 		want.contents = oracle.WithoutTTLs(want.contents)
 		got = oracle.WithoutTTLs(got)
 	}
-	require.Equal(t, want.contents, got, about)
+	if want.released && version < 14 {
+		want.contents = pendingOwners.ReplaceAllString(want.contents, "$1")
+		got = pendingOwners.ReplaceAllString(got, "$1")
+	}
+	shorten := strings.NewReplacer(ambiguous[:1000], "<1000 x>").Replace
+	require.Equal(t, shorten(want.contents), shorten(got), about)
 	for _, k := range want.keys {
 		l.checkKey(t, k, version, about)
 	}
 }
+
+// pendingOwners matches the consumers in a summary of XPENDING, and captures the count and the IDs before them.
+var pendingOwners = regexp.MustCompile(`(: \[:\d+ "\d+-\d+" "\d+-\d+") (\[\]|\[\[.*?"\]\])`)
 
 // checkKey checks a key of l, which has loaded it in the encodings of the given version.
 func (l *loader) checkKey(t *testing.T, k storedKey, version int, about string) {
