@@ -173,17 +173,19 @@ func (f *fakeAWS) request(t *testing.T, b persist.Bucket) []string {
 func TestIdentityIsThatOfTheSDK(t *testing.T) {
 	const process = `credential_process = echo '{"Version": 1, "AccessKeyId": "process", "SecretAccessKey": "s"}'`
 	for name, c := range map[string]struct{ env, config, key string }{
-		"keys before all else":            {envKeys + envPod + envContainer, "[default]\n" + fileKeys, "env"},
-		"a web identity before a profile": {envPod, "[default]\n" + fileKeys, "pod1"},
-		"a profile before a container":    {envContainer, "[default]\n" + fileKeys, "file"},
-		"a named profile":                 {"AWS_PROFILE=work", "[profile work]\n" + fileKeys, "file"},
-		"a profile without an identity":   {envContainer + "AWS_PROFILE=work", "[profile work]\nregion = a", "container1"},
-		"a role beside keys":              {"", "[default]\nsource_profile = default\n" + fileRole + fileKeys, "backup1"},
-		"a role of a container":           {envContainer, "[default]\ncredential_source = EcsContainer\n" + fileRole, "backup2"},
-		"a web identity in a profile":     {"", "[default]\nweb_identity_token_file = token\n" + fileRole, "backup1"},
-		"single sign-on":                  {"", "[default]\n" + fileSignOn, "sso1"},
-		"a program":                       {"", "[default]\n" + process, "process"},
-		"a CA bundle beside a transport":  {envPod + "AWS_CA_BUNDLE=bundle", "", "pod1"},
+		"keys first":              {envKeys + envPod + envContainer, "[default]\n" + fileKeys, "env"},
+		"a pod before a profile":  {envPod, "[default]\n" + fileKeys, "pod1"},
+		"a profile before a task": {envContainer, "[default]\n" + fileKeys, "file"},
+		"a named profile":         {"AWS_PROFILE=work", "[profile work]\n" + fileKeys, "file"},
+		"a profile without keys":  {envContainer + "AWS_PROFILE=work", "[profile work]\nregion = a", "container1"},
+		"a role beside keys":      {"", "[default]\nsource_profile = default\n" + fileRole + fileKeys, "backup1"},
+		"a role of a task": {
+			envContainer, "[default]\ncredential_source = EcsContainer\n" + fileRole, "backup2",
+		},
+		"a pod in a profile": {"", "[default]\nweb_identity_token_file = token\n" + fileRole, "backup1"},
+		"single sign-on":     {"", "[default]\n" + fileSignOn, "sso1"},
+		"a program":          {"", "[default]\n" + process, "process"},
+		"a CA bundle":        {envPod + "AWS_CA_BUNDLE=bundle", "", "pod1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			configure(t, envMock+c.env, c.config)
@@ -272,11 +274,13 @@ func TestFailedSourceFailsAllMethods(t *testing.T) {
 		"exit status 3":                 {config: "[default]\ncredential_process = echo made-up && exit 3"},
 		"not printed valid credentials": {config: "[default]\ncredential_process = echo made-up"},
 		"WebIdentity, AccessDenied":     {env: envPod, source: respond(403, fmt.Sprintf(refusal, "AccessDenied"))},
-		"Throttling":                    {env: envPod, source: respond(400, fmt.Sprintf(refusal, "Throttling")), temporary: true},
-		"HTTP 401":                      {env: envContainer, source: respond(401, "made-up")},
-		"HTTP 503":                      {env: envContainer, source: respond(503, "made-up"), temporary: true},
-		"malformed":                     {env: envContainer, source: respond(200, `{"Expiration": "made-up"}`)},
-		"lacks a key":                   {env: envContainer, source: respond(200, `{"SecretAccessKey": "made-up"}`)},
+		"Throttling": {
+			env: envPod, source: respond(400, fmt.Sprintf(refusal, "Throttling")), temporary: true,
+		},
+		"HTTP 401":    {env: envContainer, source: respond(401, "made-up")},
+		"HTTP 503":    {env: envContainer, source: respond(503, "made-up"), temporary: true},
+		"malformed":   {env: envContainer, source: respond(200, `{"Expiration": "made-up"}`)},
+		"lacks a key": {env: envContainer, source: respond(200, `{"SecretAccessKey": "made-up"}`)},
 	} {
 		t.Run(want, func(t *testing.T) {
 			configure(t, envMock+c.env, c.config)
