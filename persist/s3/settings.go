@@ -123,7 +123,7 @@ func addTimeout(stack *middleware.Stack) error {
 // sendWith makes transport the last step of the SDK's requests. config.WithHTTPClient would not do: it fails if a CA
 // bundle is configured, and does not apply to the credentials of a container.
 func sendWith(transport http.RoundTripper) func(*middleware.Stack) error {
-	client := smithyhttp.NewClientHandler(&http.Client{Transport: transport})
+	client := smithyhttp.NewClientHandlerWithOptions(&http.Client{Transport: transport})
 	send := func(ctx context.Context, in middleware.DeserializeInput, _ middleware.DeserializeHandler) (
 		middleware.DeserializeOutput, middleware.Metadata, error,
 	) {
