@@ -60,6 +60,12 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot create the store's directory %q: %w", dir, err)
 	}
+	if src := o.Durability.ImportFrom; src.isSet() {
+		bridge.OptionsOf(&o).CheckImports = func(imports engine.Imports) (engine.Imports, error) {
+			imports, err := src.importer.checkImported(ctx, imports, dir, src.pathIn(dir))
+			return imports, src.explain(err)
+		}
+	}
 	s, err := openIn(ctx, fs, o)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, withRemedy(err, o.Durability.LockTimeout))
@@ -124,6 +130,7 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 	backends.InDir = inDir
 	backends.Backup = d.backupOptions()
 	backends.KeepSnapshots = d.KeepSnapshots
+	backends.CheckImports = bridge.OptionsOf(&opts).CheckImports
 
 	e := newEngine(opts)
 	closeFiles := func() error { return errors.Join(d.Log.Close(), lock.Close()) }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -15,6 +16,8 @@ import (
 	"github.com/residedb/reside/internal/persist/filetype"
 	"github.com/residedb/reside/internal/persist/redisdata"
 	"github.com/residedb/reside/internal/persist/vfs/dirview"
+	"github.com/residedb/reside/persist/aof"
+	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
 )
 
@@ -28,7 +31,7 @@ type ImportSource struct {
 	// The importer needs all commands. As a field, it is linked only into programs that call RedisData.
 	importer interface {
 		load(ctx context.Context, s *Store, path string, progress func(Progress)) error
-		checkImported(ctx context.Context, s *Store, path string) error
+		checkImported(ctx context.Context, imports engine.Imports, dir, path string) (engine.Imports, error)
 	}
 }
 
@@ -69,7 +72,7 @@ func checkBeforeCreate(dir string, o *Options) error {
 }
 
 // takeOverRedisFiles imports Durability.ImportFrom into a store that has never been written. Without that option, it
-// returns an error if dir has Redis's files. For any other store, it checks that the option has had its effect.
+// returns an error if dir has Redis's files.
 //
 // The test is not whether Open has created the store, because a crash may have interrupted an earlier import.
 func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) error {
@@ -80,7 +83,12 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 	case !d.ImportFrom.isSet():
 		return rejectRedisFiles(dir, o)
 	case !s.eng.IsNew():
-		return d.ImportFrom.explain(d.ImportFrom.importer.checkImported(ctx, s, d.ImportFrom.pathIn(dir)))
+		// The data may have been removed on purpose, but a mistyped path would hide newer data.
+		if _, err := os.Lstat(d.ImportFrom.pathIn(dir)); err != nil {
+			s.eng.Log().Emit("import", slog.LevelWarn, "Durability.ImportFrom does not exist, so the store has only the "+
+				"data of its earlier import", "file", d.ImportFrom.pathIn(dir), "remedy", "correct the path, or remove the option")
+		}
+		return nil
 	}
 	if err := d.ImportFrom.importer.load(ctx, s, d.ImportFrom.pathIn(dir), d.Progress); err != nil {
 		return d.ImportFrom.explain(err)
@@ -127,14 +135,14 @@ func (redisImporter) load(ctx context.Context, s *Store, path string, progress f
 	options := AOFOptions{Replace: true, Progress: progress}
 	err = redisdata.CheckCurrent(ctx, sources, s.eng.Databases(), func(e *engine.Engine, source string) error {
 		_, err := newStore(e, replicate.Backlog{}).ImportAOF(ctx, source, options)
-		return err
+		return withSkipRemedy(err)
 	})
 	if err != nil {
 		return err
 	}
 	report, err := s.importAOF(ctx, path, options, &record)
 	if err != nil {
-		return err
+		return withSkipRemedy(err)
 	}
 
 	// As Redis does, the import accepts an AOF that a crash has cut off in the middle of a command.
@@ -147,6 +155,14 @@ func (redisImporter) load(ctx context.Context, s *Store, path string, progress f
 	return nil
 }
 
+// withSkipRemedy adds the remedy to an error for data that an import can skip. err may be nil.
+func withSkipRemedy(err error) error {
+	if u, ok := errors.AsType[*rdb.UnsupportedError](err); errors.Is(err, aof.ErrUnknown) || (ok && u.CanSkip) {
+		return fmt.Errorf(`%w; to leave it out, import the result of "reside convert --skip"`, err)
+	}
+	return err
+}
+
 // omissions describes what an import has left out. Without the option Skip, that is only metadata.
 func omissions(report AOFReport) (all []string) {
 	if report.Snapshot != nil {
@@ -155,20 +171,20 @@ func omissions(report AOFReport) (all []string) {
 		}
 	}
 	for _, command := range report.Skipped {
-		all = append(all, command.Name)
+		all = append(all, "the command "+strings.ReplaceAll(command.Name, "|", " "))
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// checkImported returns an error unless s has imported the data at path. That may have been removed since.
-func (redisImporter) checkImported(ctx context.Context, s *Store, path string) error {
-	err := redisdata.CheckImported(ctx, s.eng, s.manager().Dir, filetype.WithAlternatives(path))
+// checkImported returns an error unless the store in dir has imported the data at path. That may have been removed.
+func (redisImporter) checkImported(ctx context.Context, imports engine.Imports, dir, path string) (engine.Imports, error) {
+	imports, err := redisdata.CheckImported(ctx, imports, dir, filetype.WithAlternatives(path))
 	if err == nil || ctx.Err() != nil {
-		return err
+		return imports, err
 	}
-	return fmt.Errorf("%w; to keep the store's data, remove the option; to import Redis's data, use a new directory "+
-		"and, for a backup, a new bucket", err)
+	return imports, fmt.Errorf("%w; to keep the store's data, remove the option; to import Redis's data, use a new "+
+		"directory and, for a backup, a new bucket", err)
 }
 
 // rejectRedisFiles returns an error if dir has data files of Redis.

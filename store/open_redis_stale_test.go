@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -168,6 +169,37 @@ func TestRecordOfImportSurvivesBackups(t *testing.T) {
 	requireStale(t, dir, importDump, "is not the data")
 }
 
+func TestRefusedOpenChangesNeitherDirectoryNorBucket(t *testing.T) {
+	final := fstest.MapFS{"dump.rdb": dumpAt(t, friday, "final")}
+	withBucket := func() store.Durability {
+		d := importDump
+		d.Backup.To = bucket.Dir(t.TempDir())
+		return d
+	}
+	rehearsed := dirWith(t, fstest.MapFS{"dump.rdb": dumpAt(t, monday, "rehearsal")})
+	oldBucket := withBucket()
+	keysIn(t, rehearsed, oldBucket)
+	writeIn(t, rehearsed, "dump.rdb", final["dump.rdb"])
+
+	newDir := dirWith(t, final)
+	newBucket := withBucket()
+	requireStale(t, rehearsed, newBucket, "is not the data")
+	requireStale(t, newDir, oldBucket, "cannot be restored from the backup")
+	require.Equal(t, []string{"final"}, keysIn(t, newDir, newBucket))
+}
+
+func TestImportFromWarnsOfMissingPath(t *testing.T) {
+	dir := dirWith(t, fstest.MapFS{"dump.rdb": dumpAt(t, monday, "a")})
+	keysIn(t, dir, importDump)
+	var log bytes.Buffer
+	o := store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	o.Durability.ImportFrom = store.RedisData("dupm.rdb")
+	s, err := store.Open(dir, o)
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+	require.Regexp(t, "WARN.*ImportFrom does not exist.*dupm.rdb", log.String())
+}
+
 func TestStoreWithoutRecordStartsUnlessFilesAreNewer(t *testing.T) {
 	var backup bytes.Buffer
 	about := persist.Snapshot{History: strings.Repeat("0", 32), Clock: friday.UnixMilli(), Databases: 1}
@@ -183,12 +215,12 @@ func TestStoreWithoutRecordStartsUnlessFilesAreNewer(t *testing.T) {
 
 	dump := filepath.Join(dir, "dump.rdb")
 	writeIn(t, dir, "dump.rdb", dumpAt(t, friday.Add(time.Minute), "a"))
-	requireStale(t, dir, importDump, "is newer than")
+	requireStale(t, dir, importDump, "was modified after")
 	writeIn(t, dir, "dump.rdb", dumpAt(t, monday, "a")) // as after a copy of the directory
 	require.Equal(t, []string{"k"}, keysIn(t, dir, importDump))
 	later := time.Now().Add(time.Hour)
 	require.NoError(t, os.Chtimes(dump, later, later))
-	requireStale(t, dir, importDump, "is newer than")
+	requireStale(t, dir, importDump, "was modified after")
 
 	// The next snapshot has the hash of an accepted file.
 	require.NoError(t, os.Chtimes(dump, monday, monday))

@@ -20,6 +20,8 @@ type Options struct {
 	// IgnoreRedisFiles lets store.Open create a store beside the data files of Redis, for a caller that has dealt with
 	// them. The default is false.
 	IgnoreRedisFiles bool
+	// CheckImports is passed on as durable.Options.CheckImports. The default is nil.
+	CheckImports func(engine.Imports) (engine.Imports, error)
 	// AllowUnfinishedCopy lets store.Open open the destination of a remote.Copy that has not finished.
 	AllowUnfinishedCopy bool
 	// Remote makes store.New return a store that sends its commands to Remote.Remote, and keeps its client-side cache in

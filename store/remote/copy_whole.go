@@ -139,7 +139,7 @@ func (c *copier) restore(ctx context.Context, names []string, dumps []typedDump)
 		if err != nil {
 			_, cause := rdb.ReadPayload(d.payload)
 			if u, ok := errors.AsType[*rdb.UnsupportedError](cause); ok {
-				err = fmt.Errorf("it is %s (%w): %w", u.What, rdb.ErrUnsupported, err)
+				err = fmt.Errorf("it is %s (%w), so change or delete it in the source: %w", u.What, rdb.ErrUnsupported, err)
 			}
 			return fmt.Errorf("the destination cannot load its value of type %s: %w", d.kind, err)
 		}

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/check"
@@ -73,10 +72,11 @@ func (p *Plan) create(ctx context.Context, imported *store.Store) (*store.Store,
 }
 
 // openWithoutImport opens the store in a directory that has none of the configured files of Redis. It fails if the
-// store would start empty beside a file with another name, unless the configuration states the names.
+// store would start empty beside a file with another name, unless the configuration has chosen other names than the
+// defaults, which a stock redis.conf states.
 func (p *Plan) openWithoutImport(ctx context.Context) (*store.Store, error) {
-	statesNames := slices.ContainsFunc([]string{"dbfilename", "appenddirname", "appendfilename"}, p.states)
-	if p.Dir == "" || statesNames || datadir.IsStore(p.Dir) {
+	hasOwnNames := p.dumpName != "dump.rdb" || p.aofDir != "appendonlydir" || p.aofName != "appendonly.aof"
+	if p.Dir == "" || hasOwnNames || datadir.IsStore(p.Dir) {
 		return p.Open(ctx)
 	}
 	if names := filetype.RedisFiles(p.Dir); len(names) > 0 {
@@ -89,14 +89,16 @@ func (p *Plan) openWithoutImport(ctx context.Context) (*store.Store, error) {
 // openBeside opens an existing store beside the files of Redis at paths. It imports them only if the store has never
 // been written, as after an interrupted import.
 func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, error) {
+	if !p.Store.Follower { // a replica gets its data from the primary, which may still be writing these files
+		bridge.OptionsOf(&p.Store).CheckImports = func(imports engine.Imports) (engine.Imports, error) {
+			return p.checkImported(ctx, imports, paths)
+		}
+	}
 	st, err := p.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if !bridge.Engine(st).IsNew() {
-		if err := p.checkImported(ctx, st, paths); err != nil {
-			return nil, errors.Join(err, st.Close())
-		}
 		for _, path := range paths {
 			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
 		}
@@ -118,22 +120,20 @@ func (p *Plan) openBeside(ctx context.Context, paths []string) (*store.Store, er
 	return st, nil
 }
 
-// checkImported returns an error unless st has imported the files of Redis at paths.
-func (p *Plan) checkImported(ctx context.Context, st *store.Store, paths []string) error {
-	if p.Store.Follower { // it gets its data from the primary, which may still be writing these files
-		return nil
+// checkImported returns an error unless the store has imported the files of Redis at paths.
+func (p *Plan) checkImported(ctx context.Context, imports engine.Imports, paths []string) (engine.Imports, error) {
+	imports, err := redisdata.CheckImported(ctx, imports, p.Dir, paths)
+	if err != nil {
+		return imports, fmt.Errorf("%w; to keep the store's data, move Redis's dump and AOF out of the directory; to "+
+			"import them, use a new dir and, for a backup, a new backup-to", err)
 	}
-	if err := redisdata.CheckImported(ctx, bridge.Engine(st), p.Dir, paths); err != nil {
-		return fmt.Errorf("%w; to keep the store's data, move Redis's dump and AOF out of the directory; to import "+
-			"them, use a new dir and, for a backup, a new backup-to", err)
-	}
-	return nil
+	return imports, nil
 }
 
 // checkCurrent returns an error unless the first of the files of Redis at paths is the current one. The configuration
 // does not show that, because Redis may have had another value of appendonly.
 func (p *Plan) checkCurrent(ctx context.Context, paths []string) error {
-	if p.Store.Follower { // see checkImported
+	if p.Store.Follower { // see openBeside
 		return nil
 	}
 	return redisdata.CheckCurrent(ctx, paths, p.Store.Databases, func(e *engine.Engine, path string) error {

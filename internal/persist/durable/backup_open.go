@@ -56,7 +56,7 @@ func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirStat
 		return dir, err
 	}
 
-	r := restorer{manager: m, progress: opts.Progress}
+	r := restorer{manager: m, opts: &opts}
 	defer r.discard()
 	if err := m.backup.writer.Restore(ctx, &r); err != nil {
 		return dir, &RestoreError{err}
@@ -89,7 +89,7 @@ func (m *Manager) connectBackup(ctx context.Context, dir dirState) error {
 // it as the directory's first snapshot. A crash therefore leaves the directory empty or complete.
 type restorer struct {
 	manager  *Manager
-	progress func(Progress) // may be nil
+	opts     *Options
 	temp     *engine.Engine
 	origin   Origin
 	replInfo effect.ReplInfo
@@ -115,8 +115,11 @@ func (r *restorer) Load(ctx context.Context, plan *backup.Plan) (history string,
 	r.replInfo = effect.ReplInfo{}
 	if plan != nil {
 		r.temp = r.manager.eng.NewTemp()
-		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.manager.eng.Log(), r.progress)
+		r.origin, r.replInfo, err = LoadBackup(ctx, r.temp, plan, r.manager.eng.Log(), r.opts.Progress)
 		if err != nil {
+			return "", err
+		}
+		if err := r.opts.checkImports(r.temp, r.origin.Position); err != nil {
 			return "", err
 		}
 	}

@@ -9,6 +9,19 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
+// checkImports calls o.CheckImports for e, which has been loaded up to the given position.
+func (o *Options) checkImports(e *engine.Engine, position int64) error {
+	if o.CheckImports == nil || (position == 0 && e.IsEmpty()) {
+		return nil
+	}
+	imports, err := o.CheckImports(e.Imports())
+	if err != nil {
+		return err
+	}
+	e.SetImports(imports)
+	return nil
+}
+
 // encodeImports returns the value of persist.Snapshot.Imports: Before and then each hash, as 16 hexadecimal digits.
 func encodeImports(imports engine.Imports) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(imports.Before))

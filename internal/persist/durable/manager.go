@@ -36,6 +36,9 @@ type Options struct {
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
+	// CheckImports, if not nil, can make Open fail before it has changed the directory or the backup. It is called for
+	// a store that has been written, with the store's record of imports, and returns the record to keep.
+	CheckImports func(engine.Imports) (engine.Imports, error)
 	// Opened, if not nil, is called with the last persisted replication state before any write can run. Its
 	// transaction locks the whole store.
 	Opened func(*Manager, *engine.Tx, effect.ReplInfo)
@@ -181,6 +184,9 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		}
 	}()
 	err = manager.recover(ctx, recovery, opts.Progress)
+	if err == nil && dir.restored == nil { // otherwise the restorer has checked
+		err = opts.checkImports(eng, manager.status.opened)
+	}
 
 	// A conflict with the backup is detected before the log begins, so that it leaves the directory as it was.
 	if err == nil {

@@ -60,11 +60,11 @@ func CheckCurrent(ctx context.Context, sources []string, databases int, load Loa
 	return nil
 }
 
-const remedy = `keep the one that Redis would load, which with "appendonly yes" is the AOF, ` +
-	"and move the other out of the directory"
+const remedy = `keep one, and move the other out of the directory; after SHUTDOWN SAVE the dump is current, ` +
+	`and after a crash with "appendonly yes" the AOF is`
 
 // resetStreamStatistics clears what the commands of an AOF may not restore: the number of entries that a group has
-// read, the activity times of consumers, and the consumers without pending entries.
+// read, the times and counts of deliveries, the activity times of consumers, and the consumers without pending entries.
 func resetStreamStatistics(tx *engine.Tx) (err error) {
 	streams := make(map[*engine.Key]*stream.Stream)
 	for db := range tx.Engine().Databases() {
@@ -77,15 +77,28 @@ func resetStreamStatistics(tx *engine.Tx) (err error) {
 	}
 	for key, s := range streams {
 		for _, g := range s.Groups() {
-			err = errors.Join(err, tx.StreamGroup(*key, []byte(g.Name), g.Last, -1))
-			for _, c := range g.Consumers() {
-				if c.Pending() == 0 {
-					err = errors.Join(err, tx.StreamConsumerDrop(*key, []byte(g.Name), []byte(c.Name)))
-				} else {
-					err = errors.Join(err, tx.StreamConsumer(*key, []byte(g.Name), []byte(c.Name), 0, 0))
-				}
-			}
+			err = errors.Join(err, resetGroup(tx, *key, g))
 		}
+	}
+	return err
+}
+
+func resetGroup(tx *engine.Tx, key engine.Key, g *stream.Group) error {
+	pending := make(map[*stream.Consumer][]stream.Pending)
+	g.Each(stream.ID{}, func(p stream.Pending) bool {
+		pending[g.Owner(p)] = append(pending[g.Owner(p)], stream.Pending{ID: p.ID, Time: 1, Count: 1})
+		return true
+	})
+
+	group := []byte(g.Name)
+	err := tx.StreamGroup(key, group, g.Last, -1)
+	for _, c := range g.Consumers() {
+		name := []byte(c.Name)
+		if pending[c] == nil {
+			err = errors.Join(err, tx.StreamConsumerDrop(key, group, name))
+			continue
+		}
+		err = errors.Join(err, tx.StreamDeliver(key, group, name, pending[c]...), tx.StreamConsumer(key, group, name, 0, 0))
 	}
 	return err
 }

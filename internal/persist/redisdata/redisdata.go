@@ -37,12 +37,12 @@ func Record(ctx context.Context, sources []string) (engine.Imports, error) {
 	return imports, nil
 }
 
-// CheckImported returns an error unless e, the store in dir, has imported each of the sources that exists. The error
-// has no remedy. It matches fs.ErrExist if the data differs. O(size of the files).
-func CheckImported(ctx context.Context, e *engine.Engine, dir string, sources []string) error {
-	imports := e.Imports()
+// CheckImported returns an error unless the store in dir, which has the record imports, has imported each of the sources
+// that exists. The error has no remedy, and matches fs.ErrExist if the data differs. The result also has the hashes of
+// the sources that were accepted for their age. O(size of the files).
+func CheckImported(ctx context.Context, imports engine.Imports, dir string, sources []string) (engine.Imports, error) {
 	if len(imports.Hashes) == 0 && imports.Before == 0 {
-		return staleError("the store has been written, and has never imported Redis's data")
+		return imports, staleError("the store has been written, and has never imported Redis's data")
 	}
 	for _, source := range sources {
 		if _, err := os.Lstat(source); errors.Is(err, fs.ErrNotExist) {
@@ -51,31 +51,31 @@ func CheckImported(ctx context.Context, e *engine.Engine, dir string, sources []
 		hash, modified, err := identify(ctx, source)
 		switch {
 		case err != nil:
-			return err
+			return imports, err
 		case slices.Contains(imports.Hashes, hash):
 		case modified <= imports.Before, isCopyOfOlderDump(source, modified, dir, imports.Before):
-			// From the next snapshot on, the file's time no longer matters.
 			imports = imports.With(engine.Imports{Hashes: []uint64{hash}})
 		case len(imports.Hashes) == 0:
-			return staleError(fmt.Sprintf("%q is newer than the store's last snapshot, so it has not been imported", source))
+			return imports, staleError(fmt.Sprintf("%q was modified after the store's last snapshot", source))
 		default:
-			return staleError(fmt.Sprintf("%q is not the data that the store has imported", source))
+			return imports, staleError(fmt.Sprintf("%q is not the data that the store has imported", source))
 		}
 	}
-	e.SetImports(imports)
-	return nil
+	return imports, nil
 }
 
 // isCopyOfOlderDump reports whether source is a dump that was saved before the given time, and whose modification time
-// is late only because it was copied together with the store in dir. Times are in Unix ms.
+// is late only because it was copied no later than the store in dir. Times are in Unix ms.
 func isCopyOfOlderDump(source string, modified int64, dir string, before int64) bool {
-	snapshots := dirview.Find(dir, dirview.Snapshots)
-	if len(snapshots) == 0 || !isDumpBefore(source, before) {
+	if !isDumpBefore(source, before) {
 		return false
 	}
-	const copyTime = time.Minute
+	snapshots := dirview.Find(dir, dirview.Snapshots)
+	if len(snapshots) == 0 { // the store is being restored now
+		return true
+	}
 	info, err := os.Stat(filepath.Join(dir, snapshots[0]))
-	return err == nil && modified <= info.ModTime().Add(copyTime).UnixMilli()
+	return err == nil && modified <= info.ModTime().Add(time.Second).UnixMilli()
 }
 
 // A staleError reports data of Redis that a store lacks.

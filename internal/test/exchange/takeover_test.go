@@ -31,6 +31,17 @@ func TestImportFromWarnsOfOmittedMetadata(t *testing.T) {
 	}
 }
 
+func TestImportFromNamesRemedyForUnsupportedKey(t *testing.T) {
+	for _, name := range []string{"dump.rdb", "log.aof"} {
+		data, err := os.ReadFile(filepath.Join("testdata/member-ttls", name))
+		require.NoError(t, err)
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+		_, err = store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: store.RedisData(name)}})
+		require.ErrorContains(t, err, "reside convert --skip")
+	}
+}
+
 func TestOpenRecognizesCompressedDump(t *testing.T) {
 	data, err := os.ReadFile("testdata/lz4/dump.rdb")
 	require.NoError(t, err)
@@ -49,7 +60,8 @@ func TestImportFromAcceptsDumpAndAOFOfOneMoment(t *testing.T) {
 			for _, command := range []string{
 				"SET session a EX 1000", "INCRBYFLOAT sum 0.1", "SADD set 1 2 3", "SPOP set", "PFADD visitors a b", "PFCOUNT visitors",
 				"XADD jobs * f 1", "XADD jobs * f 2", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g ada COUNT 1 STREAMS jobs >",
-				"XREADGROUP GROUP g bob NOACK STREAMS jobs >", "XREADGROUP GROUP g eve STREAMS jobs >", "SAVE",
+				"XREADGROUP GROUP g bob NOACK STREAMS jobs >", "XREADGROUP GROUP g eve STREAMS jobs >",
+				"XREADGROUP GROUP g ada STREAMS jobs 0", "SAVE",
 			} {
 				redis.Must(command)
 			}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,7 +63,8 @@ func TestServeSkipsUnsupportedKeys(t *testing.T) {
 			s := sh.serve("--skip " + args)
 			require.Equal(t, `["plain"]`, s.do("INCR plain", "SAVE", "KEYS *"))
 			require.Equal(t, dump, sh.read("dump.rdb"))
-			redis.Must("CONFIG SET appendonly no") // a primary would not restart beside a changed AOF
+			redis.Must("CONFIG SET appendonly no")
+			require.NoError(t, os.RemoveAll(sh.path("appendonlydir"))) // a primary would not restart beside a changed AOF
 
 			own := oracle.NodeAt(t, "127.0.0.1:"+s.config("port"))
 			require.Contains(t, own.Ask("FAILOVER"), "skip-unsupported")

@@ -198,7 +198,8 @@ func TestServeRefusesDataThatItHasNotImported(t *testing.T) {
 		sh.write(dir+"/dump.rdb", sh.read("other/dump.rdb"))
 		sh.requireOutput(exitFailure, "serve --port 0 --unixsocket s --dir "+dir, "is not the data that the store has imported")
 	}
-	sh.serve("--dir final --replicaof 127.0.0.1 0").stop(syscall.SIGTERM)
+	primary := strings.Replace(oracle.StartRedis(t), ":", " ", 1)
+	sh.serve("--dir final --replicaof " + primary).stop(syscall.SIGTERM)
 
 	s = sh.serve("--dir written")
 	s.do("SET k v")
@@ -217,6 +218,7 @@ func TestServeDoesNotStartEmptyBesideRedis(t *testing.T) {
 
 	sh.write("app.rdb", dump)
 	sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s", "name it with dbfilename")
+	sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s --dbfilename dump.rdb", "name it with dbfilename")
 	sh.serve("--dbfilename other.rdb").stop(syscall.SIGTERM)
 	s := sh.serve("--dbfilename app.rdb")
 	require.Equal(t, ":7", s.do("DBSIZE"), "a store that has never been written must import the file")
