@@ -13,17 +13,11 @@ import (
 type Call struct {
 	Command *command.Named
 	Args    [][]byte // starts with the command name
-	Keys    []Key
+	Keys    []arg.KeyUse
 }
 
-// A Key is a key among the arguments of a call.
-type Key struct {
-	At     int // index in Call.Args
-	Access Access
-}
-
-// AccessOf returns the access that a command needs to a key with the given flags.
-func AccessOf(f arg.KeyFlags) (a Access) {
+// accessOf returns the access that a command needs to a key with the given flags.
+func accessOf(f arg.KeyFlags) (a Access) {
 	if f&arg.Access != 0 {
 		a |= Read
 	}
@@ -88,7 +82,7 @@ func (s *Selector) check(c Call) (Reason, int) {
 		return DeniedCommand, 0
 	}
 	for _, k := range c.Keys {
-		if !s.allowsKey(c.Args[k.At], k.Access) {
+		if !s.allowsKey(c.Args[k.At], accessOf(k.Flags)) {
 			return DeniedKey, k.At
 		}
 	}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -130,6 +131,18 @@ func (a *BitFieldArgs) rw(w *arg.Walker) {
 		return
 	}
 	a.fields(w)
+	if w.FindingKeys() {
+		w.ResolveFlags(a.keyFlags(w.Err()))
+	}
+}
+
+// keyFlags returns the flags of BITFIELD's key after a walk with the result err. As in Redis, a call with a syntax
+// error counts as a write.
+func (a *BitFieldArgs) keyFlags(err error) arg.KeyFlags {
+	if err == arg.ErrSyntax || slices.ContainsFunc(a.Ops, func(o IntOp) bool { return o.Kind != GetInt }) {
+		return arg.RW | arg.Access | arg.Update
+	}
+	return arg.RO | arg.Access
 }
 
 func (a *BitFieldArgs) ro(w *arg.Walker) {

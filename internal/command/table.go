@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -29,6 +30,8 @@ type Named struct {
 	cmd   *Command
 
 	Categories []string // ACL categories
+
+	parsers sync.Pool // of *keyParser
 }
 
 // Meta returns the command's metadata.

@@ -54,7 +54,9 @@ type Tx struct {
 	moved     Elems      // the result of ElemsOf
 	toPack    []*object  // see packLater
 
-	_ [40]byte // pads the stripe to whole cache lines
+	verifyKey func(k Key, writes bool) // see VerifyKeys
+
+	_ [32]byte // pads the stripe to whole cache lines
 }
 
 // options holds the settings with which a transaction begins. With at most four fields, it stays in registers.
@@ -182,12 +184,19 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 	return tx.lookupLive(s, k, false)
 }
 
+// VerifyKeys makes tx pass each key that it looks up or writes to verify, in a build with invariant checks. The caller
+// must call it with nil before the transaction ends.
+func (tx *Tx) VerifyKeys(verify func(k Key, writes bool)) { tx.verifyKey = verify }
+
 // lookupLive returns the entry for k, or nil if the key is missing or has expired. It deletes an expired key if
 // mayExpire allows that, and otherwise only hides it. edited is true if the caller is about to write the key.
 //
 // A transaction that replays a primary's changes gets the expired entry, because the primary logs every deletion
 // explicitly.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (e *Entry, err error) {
+	if invariants.Enabled && tx.verifyKey != nil {
+		tx.verifyKey(k, edited)
+	}
 	e = s.lookup(k)
 	switch {
 	case e == nil:

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -18,59 +17,21 @@ import (
 // restricted reports whether the client's calls have to be checked.
 func (c *conn) restricted() bool { return !c.user.Rules().Unrestricted() }
 
-// aclCall returns the description of a call for package acl. It appends the call's keys to keys.
-func (c *conn) aclCall(cmd *command.Named, argv [][]byte, keys []acl.Key) acl.Call {
-	specs := cmd.Spec.Keys
-	switch {
-	case len(specs) == 0 || specs[0].Flags == arg.NotKey:
-	case !slices.ContainsFunc(specs, func(s arg.KeySpec) bool { return !s.Plain() }): // fast path: fixed ranges
-		for i := range specs {
-			s := &specs[i]
-			access := acl.AccessOf(usedFlags(cmd, s.Flags, argv))
-			last := s.End()
-			if last < 0 {
-				last += len(argv)
-			}
-			for at := s.Begin; at <= min(last, len(argv)-1); at += s.Step {
-				keys = append(keys, acl.Key{At: at, Access: access})
-			}
-		}
-	default:
-		for _, k := range c.keysIn(cmd, argv) {
-			keys = append(keys, acl.Key{At: k.at, Access: acl.AccessOf(k.flags)})
-		}
-		if specs[len(specs)-1].Keyword != "" {
-			keys = appendKeywordKeys(keys, cmd, argv)
-		}
-	}
-	return acl.Call{Command: cmd, Args: argv, Keys: keys}
-}
-
-// appendKeywordKeys appends the keys that follow a keyword, such as STORE or STREAMS, as the command's parser finds
-// them. A key spec finds only the first occurrence of its keyword, which may be overridden by a later one, or be the
-// value of another option.
-func appendKeywordKeys(keys []acl.Key, cmd *command.Named, argv [][]byte) []acl.Key {
-	var w arg.Walker
-	if cmd.NewCall().Decode(&w, argv[cmd.Meta().NameLen():], 0) != nil {
-		return keys // the command fails
-	}
-	specs := cmd.Spec.Keys
-	fixed := slices.IndexFunc(specs, func(s arg.KeySpec) bool { return s.Keyword != "" })
-	positions := make(map[string]int, len(argv))
-	for i, a := range argv {
-		positions[string(a)] = i
-	}
-	for _, k := range w.Keys[min(fixed, len(w.Keys)):] {
-		keys = append(keys, acl.Key{At: positions[string(k.B)], Access: acl.AccessOf(specs[fixed].Flags)})
-	}
-	return keys
-}
-
 // denial returns the reason why u may not make a call, and the denied command, key or channel. The Reason of the
 // result is acl.Allowed if the call is allowed.
 func (c *conn) denial(u *acl.User, cmd *command.Named, argv [][]byte) acl.Denial {
-	var keys [8]acl.Key
-	reason, at := u.Rules().Check(c.aclCall(cmd, argv, keys[:0]))
+	var keys [8]arg.KeyUse
+	rules := u.Rules()
+	call := acl.Call{Command: cmd, Args: argv}
+	if cmd.HasKeys() {
+		call.Keys = cmd.AppendKeys(keys[:0], argv)
+	}
+	reason, at := rules.Check(call)
+	if reason == acl.DeniedKey {
+		// A command such as SET may need less access than it can. Most users pass without the parse that shows this.
+		call.Keys = cmd.AppendExactKeys(keys[:0], argv)
+		reason, at = rules.Check(call)
+	}
 	switch reason {
 	case acl.Allowed:
 		return acl.Denial{}
@@ -132,45 +93,11 @@ func (c *conn) logDenial(d acl.Denial, from callSource) {
 // checkSortPatterns returns an error if argv is a SORT or SORT_RO that reads other keys through a pattern, and the
 // client's user may not read all keys. As in Redis, the command is not rejected, but fails when it runs.
 func (c *conn) checkSortPatterns(cmd *command.Named, argv [][]byte) error {
-	name := cmd.Meta().Name
-	if name != "sort" && name != "sort_ro" {
-		return nil
-	}
-	option := patternOption(argv[2:], name == "sort")
-	if option == "" || c.user.Rules().ReadsAnyKey(c.aclCall(cmd, argv, nil)) {
+	option := cmd.PatternOption(argv)
+	if option == "" || c.user.Rules().ReadsAnyKey(acl.Call{Command: cmd, Args: argv, Keys: cmd.AppendKeys(nil, argv)}) {
 		return nil
 	}
 	return arg.Errf("%s option of SORT denied due to insufficient ACL permissions.", option)
-}
-
-// patternOption returns "BY" or "GET", whichever is the first of SORT's options that has a key pattern. It returns
-// "" if there is none, or if a syntax error precedes it.
-func patternOption(options [][]byte, mayStore bool) string {
-	isInt := func(b []byte) bool {
-		_, ok := arg.ParseInt(b)
-		return ok
-	}
-	for len(options) > 0 {
-		word := lower(options[0])
-		rest := options[1:]
-		switch {
-		case word == "asc" || word == "desc" || word == "alpha":
-			options = rest
-		case len(rest) == 0:
-			return ""
-		case word == "get":
-			return "GET"
-		case word == "by" && bytes.Contains(rest[0], []byte("*")):
-			return "BY"
-		case word == "by", word == "store" && mayStore:
-			options = rest[1:]
-		case word == "limit" && len(rest) >= 2 && isInt(rest[0]) && isInt(rest[1]):
-			options = rest[2:]
-		default:
-			return ""
-		}
-	}
-	return ""
 }
 
 // dropRevoked disconnects the clients whose user was deleted, or may no longer use one of their subscriptions. The

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/test/oracle"
@@ -183,7 +182,7 @@ func checkedDifferently(line []string) bool {
 		return strings.Contains(text, " if")
 	case "migrate": // Redis checks the empty placeholder if no key follows KEYS
 		return strings.HasSuffix(text, " keys")
-	case "pfmerge": // Redis misses a key; see TestACLChecksEveryKeyOfACommand
+	case "pfmerge": // Redis misses a key; see TestForbiddenKeyIsDenied
 		return len(line) == 2
 	default: // likewise
 		return strings.HasPrefix(name, "georadius") && strings.Count(text, " store") > 1
@@ -234,41 +233,4 @@ func TestACLEnforcementMatchesRedis(t *testing.T) {
 		same(admins, "ACL", "LOG", "RESET")
 	}
 	assert.Greater(t, denied, 100)
-}
-
-// TestACLChecksEveryKeyOfACommand checks that the keys whose permissions are checked include all keys that the
-// command's parser finds.
-func TestACLChecksEveryKeyOfACommand(t *testing.T) {
-	s, addr := start(t, Options{})
-	c, checked := unconnected(s), 0
-	for _, line := range scriptLines(t) {
-		var w arg.Walker
-		cmd, rest := findCommand(s.table, line)
-		if cmd == nil || cmd.NewCall().Decode(&w, rest, 0) != nil {
-			continue
-		}
-		call := c.aclCall(cmd, argvOf(line), nil)
-		for _, k := range w.Keys {
-			if len(k.B) == 0 && cmd.Meta().Name == "migrate" { // a placeholder before KEYS
-				continue
-			}
-			checked++
-			assert.True(t, slices.ContainsFunc(call.Keys, func(x acl.Key) bool { return line[x.At] == string(k.B) }),
-				"the ACL check misses the key %.30q of %.30q", k.B, line)
-		}
-	}
-	require.Greater(t, checked, 1000)
-
-	user := connect(t, addr)
-	user.ok("ACL SETUSER u on nopass +@all ~mine* %R~shared", "AUTH u x")
-	for _, line := range []string{
-		"GEORADIUS mine 0 0 1 m STORE mine2 STORE theirs",
-		"GEORADIUS shared 0 0 1 m STORE mine2 STORE shared",
-		"GEORADIUSBYMEMBER mine m 1 m STOREDIST mine2 STOREDIST theirs",
-		"PFMERGE theirs",
-		"SORT mine STORE mine2 STORE theirs",
-		"XREADGROUP NOACK NOACK NOACK GROUP STREAMS mine NOACK STREAMS theirs >",
-	} {
-		assert.Equal(t, "-NOPERM No permissions to access a key", user.run(line), line)
-	}
 }

@@ -74,7 +74,7 @@ func (sr *slotRouter) route(cmd *command.Named, argv [][]byte) (err error) {
 		c.countSubscriptions()
 		c.subsMu.Unlock()
 	}
-	keys := sr.appendKeys(make([][]byte, 0, 8), cmd, argv)
+	keys := appendSlotKeys(make([][]byte, 0, 8), cmd, argv)
 	flags := cmd.Meta().Flags
 	if c.multi != nil && flags.Has(command.RunsQueue) {
 		keys = sr.queuedKeys(cmd, argv)
@@ -107,27 +107,18 @@ func (sr *slotRouter) end(cmd *command.Named) {
 	}
 }
 
-// appendKeys appends to keys the arguments that hash to a slot: keys and shard channels.
-func (sr *slotRouter) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
-	if specs := cmd.Spec.Keys; len(specs) == 1 && specs[0].Plain() {
-		last := specs[0].End()
-		if last < 0 {
-			last += len(argv)
-		}
-		for i := specs[0].Begin; i <= last && i < len(argv); i += specs[0].Step {
-			keys = append(keys, argv[i])
-		}
-		return keys
-	}
-	for _, k := range sr.conn.keysIn(cmd, argv) {
-		keys = append(keys, argv[k.at])
+// appendSlotKeys appends to keys the arguments that hash to a slot: keys and shard channels.
+func appendSlotKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
+	var uses [8]arg.KeyUse
+	for _, k := range cmd.AppendKeys(uses[:0], argv) {
+		keys = append(keys, argv[k.At])
 	}
 	return keys
 }
 
 func (sr *slotRouter) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
 	for cmd, words := range (Call{Args: argv, Origin: CallOrigin{conn: sr.conn, cmd: exec}}).each() {
-		keys = sr.appendKeys(keys, cmd, words)
+		keys = appendSlotKeys(keys, cmd, words)
 	}
 	return keys
 }
@@ -268,7 +259,7 @@ func (sr *slotRouter) admitScript(e *scripting.Evaluator) (replica bool, err err
 
 // admitScriptCall returns an error if a script may not call a command on this node.
 func (sr *slotRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
-	slot, err := sr.locate(cmd, cmd.Meta().Flags, sr.appendKeys(make([][]byte, 0, 8), cmd, argv))
+	slot, err := sr.locate(cmd, cmd.Meta().Flags, appendSlotKeys(make([][]byte, 0, 8), cmd, argv))
 	switch {
 	case err == engine.ErrRestart:
 		return err

@@ -70,6 +70,7 @@ func (a *migrateArgs) walk(w *arg.Walker) {
 		w.End()
 		if w.KeysOption("KEYS", &a.keys, moved|arg.Incomplete, &a.many) && len(a.key.B) > 0 {
 			w.Fail(errMigrateKey)
+			w.KeepKeys(0) // Redis reports this error before it checks permissions
 		}
 	}
 }
@@ -186,22 +187,4 @@ func targetsReply(to *replica.Conn) error {
 		return errReading
 	}
 	return nil
-}
-
-// migratedKeys returns the keys of a MIGRATE command. argv may be malformed.
-func migratedKeys(flags arg.KeyFlags, argv [][]byte) (keys []usedKey) {
-	for i := 6; i < len(argv); i++ {
-		switch lower(argv[i]) {
-		case "auth":
-			i++
-		case "auth2":
-			i += 2
-		case "keys":
-			for at := i + 1; at < len(argv) && len(argv[3]) == 0; at++ {
-				keys = append(keys, usedKey{at, flags})
-			}
-			return keys
-		}
-	}
-	return []usedKey{{3, flags}}
 }

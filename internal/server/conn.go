@@ -323,7 +323,6 @@ func (c *conn) tryIdle() bool {
 func (c *conn) releaseArgs() {
 	c.calls.reset()
 	c.walker = arg.Walker{}
-	c.notifyRouter(eventArgsReleased)
 }
 
 // beginBatch starts a batch of commands. The clock is read once for the whole batch.

@@ -59,8 +59,8 @@ const (
 // valid as long as Args is.
 func (c Call) Keys() (keys [][]byte) {
 	for cmd, argv := range c.each() {
-		for _, k := range c.Origin.conn.keysIn(cmd, argv) {
-			keys = append(keys, argv[k.at])
+		for _, k := range cmd.AppendExactKeys(nil, argv) {
+			keys = append(keys, argv[k.At])
 		}
 	}
 	return keys

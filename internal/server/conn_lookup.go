@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 )
@@ -78,6 +79,9 @@ func (c *calls) add(cmd *command.Named) {
 	}
 	made.keyed, _ = made.Call.(command.Keyed)
 	made.session, _ = made.Call.(command.SessionCall[*conn])
+	if invariants.Enabled {
+		made.verifyKeys(cmd)
+	}
 	c.made = append(c.made, made)
 	c.index[cmd.ID] = uint8(len(c.made))
 }

@@ -82,7 +82,6 @@ const (
 	eventSubscribing                       // the client is about to become a subscriber; subsMu is held
 	eventTrackingChanged                   // the options of CLIENT TRACKING have changed
 	eventRepliesDiscarded                  // the buffered replies will not be sent
-	eventArgsReleased                      // the arguments of earlier commands must no longer be referenced
 	eventScriptStopped                     // a script has failed with scripting.ErrStopped
 	eventClosing                           // the client is disconnecting
 )

@@ -73,7 +73,7 @@ func (sr *shardRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Name
 		return err
 	}
 	keys := keySlots{slot: noSlot, shards: count}
-	sr.addKeySlots(&keys, cmd, argv)
+	keys.addCall(cmd, argv)
 	switch {
 	case keys.slot == noSlot:
 	case keys.mixed:

@@ -48,11 +48,10 @@ func TestShardedDeposedForkShowsNothing(t *testing.T) {
 
 func TestShardedFindsTheKeysOfEveryCommand(t *testing.T) {
 	n := newFakeNode(t, 2, Options{})
-	c := unconnected(n.srv)
 	for name, calls := range dataCommands(t, n.srv.table) {
 		for _, call := range calls {
 			got := keySlots{slot: noSlot, shards: 2}
-			c.router.(*shardRouter).addKeySlots(&got, n.srv.table.Find(name), argvOf(call.words))
+			got.addCall(n.srv.table.Find(name), argvOf(call.words))
 			for _, k := range call.keys {
 				require.True(t, got.mixed || got.slot == hashslot.KeySlot(k.B), call.words)
 			}

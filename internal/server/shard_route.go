@@ -31,10 +31,9 @@ type shardRouter struct {
 	frontTracker *engine.Tracker // the client's tracker, while it is replaced by that of fork
 
 	pending  pendingReplies
-	upstream *upstream  // nil until a read is forwarded
-	watched  []*fork    // the forks on which the client watches keys
-	walker   arg.Walker // finds the keys of commands
-	gaps     int64      // shards.gaps when the client became a subscriber; guarded by subsMu
+	upstream *upstream // nil until a read is forwarded
+	watched  []*fork   // the forks on which the client watches keys
+	gaps     int64     // shards.gaps when the client became a subscriber; guarded by subsMu
 }
 
 func (s *shards) newRouter(c *conn) router {
@@ -65,8 +64,6 @@ func (sr *shardRouter) notify(e connEvent) {
 		sr.trackForks()
 	case eventRepliesDiscarded:
 		sr.pending.reset()
-	case eventArgsReleased:
-		sr.walker = arg.Walker{}
 	case eventScriptStopped:
 		sr.stopped = true
 	case eventClosing:
@@ -90,26 +87,11 @@ func (k *keySlots) add(key []byte) {
 	}
 }
 
-// addKeySlots adds the keys and shard channels of a call to k. Unless they are a fixed range of the arguments, it
-// asks the command's parser, because key specs can be misled by repeated options.
-func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byte) {
-	specs := cmd.Spec.Keys
-	w := &sr.walker
-	switch {
-	case len(specs) == 0:
-	case len(specs) == 1 && specs[0].Plain():
-		last := specs[0].End()
-		if last < 0 {
-			last += len(argv)
-		}
-		for i := specs[0].Begin; i <= last && i < len(argv); i += specs[0].Step {
-			k.add(argv[i])
-		}
-	default:
-		_ = sr.conn.calls.get(cmd).Decode(w, argv[cmd.Meta().NameLen():], 0) // an error is reported when the command runs
-		for _, key := range w.Keys {
-			k.add(key.B)
-		}
+// addCall adds the keys and shard channels of a call.
+func (k *keySlots) addCall(cmd *command.Named, argv [][]byte) {
+	var uses [8]arg.KeyUse
+	for _, key := range cmd.AppendKeys(uses[:0], argv) {
+		k.add(argv[key.At])
 	}
 }
 
@@ -157,7 +139,7 @@ func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, erro
 	if exec {
 		scope = sr.addQueuedSlots(&keys)
 	} else if scope != command.ScopeLocal {
-		sr.addKeySlots(&keys, cmd, argv)
+		keys.addCall(cmd, argv)
 	}
 	sr.conn.routing.slot = keys.slot
 	switch addressed := sr.addressed; {
@@ -181,7 +163,7 @@ func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, erro
 func (sr *shardRouter) addQueuedSlots(k *keySlots) command.Scope {
 	all := command.ScopeLocal
 	for _, q := range sr.conn.multi.queue {
-		sr.addKeySlots(k, q.cmd, q.argv)
+		k.addCall(q.cmd, q.argv)
 		if one := q.cmd.Scope; one.UsesData() && all != command.ScopeKeys {
 			all = orElse(one == command.ScopeScript, command.ScopeScript, command.ScopeKeys)
 		}

@@ -16,6 +16,9 @@
 // argument tree for COMMAND. The syntax that a command accepts, sends and documents therefore cannot diverge. To
 // "walk" an argument means to decode, encode or describe it, depending on the mode.
 //
+// Permission checks and cluster routing get their keys from the same method; see [Walker.FindKeys]. It must declare
+// every key that the command uses.
+//
 // Redis does not always report the leftmost error, so errors have two priorities. [Walker.Fail] stops the walk
 // immediately. [Walker.Late] records an error that is reported only if there is no other. Where Redis checks a key
 // before the remaining arguments, [Walker.Defer] stores the error in the struct for the command's implementation

@@ -33,8 +33,10 @@ func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, minKeys int64, notInt, 
 		case n < minKeys:
 			w.Fail(tooSmall)
 		default:
-			*keys = w.takeKeys(int(n))
+			*keys = w.takeKeys(int(n), f)
+			return
 		}
+		w.KeepKeys(0) // as in Redis, a call with an invalid count has no keys
 	case encoding:
 		w.putInt(int64(len(*keys)))
 		for i := range *keys {
@@ -66,18 +68,18 @@ func (w *Walker) NumKeyValues(pairs *[]Pair, f KeyFlags, badCount error) {
 	case n > int64(w.Rest()/2):
 		w.Fail(ErrSyntax)
 	default:
-		*pairs = w.takePairs(int(n))
+		*pairs = w.takePairs(int(n), f)
 	}
 }
 
 // takePairs decodes n key-value pairs. The result is valid until the next call.
-func (w *Walker) takePairs(n int) []Pair {
+func (w *Walker) takePairs(n int, f KeyFlags) []Pair {
 	w.pairs = w.pairs[:0]
 	for w.err == nil && len(w.pairs) < n {
 		b, _ := w.next()
 		w.pairs = append(w.pairs, Pair{})
 		pair := &w.pairs[len(w.pairs)-1]
-		w.addKey(&pair.Key, b)
+		w.addKey(&pair.Key, b, f)
 		pair.Value, _ = w.next()
 	}
 	return w.pairs
@@ -122,7 +124,7 @@ func (w *Walker) KeyTuples(keys *[]engine.Key, f KeyFlags, names []string, value
 		*keys = make([]engine.Key, w.Rest()/(1+n))
 		for i := range *keys {
 			b, _ := w.next()
-			w.addKey(&(*keys)[i], b)
+			w.addKey(&(*keys)[i], b, f)
 			*values = append(*values, w.Take(n)...)
 		}
 	}

@@ -32,12 +32,20 @@ func (w *Walker) EndMaybe() {
 func (w *Walker) Options() bool {
 	switch w.mode {
 	case decoding:
-		if w.err != nil || w.pos >= len(w.argv) {
+		if w.pos >= len(w.argv) {
+			return false
+		}
+		w.skipError()
+		if w.err != nil {
 			return false
 		}
 		if w.round == w.pos {
-			w.err = ErrSyntax
-			return false
+			if w.search == nil {
+				w.err = ErrSyntax
+				return false
+			}
+			w.search.invalid = true
+			w.pos++
 		}
 		w.round = w.pos
 		return true
@@ -225,6 +233,7 @@ func (w *Walker) Once(token string, set *bool) bool {
 // OptionsWhile drives a loop over options that precede other arguments, and reports whether to run another
 // iteration. The loop ends at the first argument that is not one of tokens.
 func (w *Walker) OptionsWhile(tokens ...string) bool {
+	w.skipError()
 	if w.mode == decoding && !w.At(tokens...) {
 		return false
 	}

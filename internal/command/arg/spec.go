@@ -1,9 +1,6 @@
 package arg
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // A Spec describes the syntax of a command: its arity, key positions and arguments.
 type Spec struct {
@@ -11,6 +8,9 @@ type Spec struct {
 	Variadic  bool
 	Keys      []KeySpec
 	Arguments []Argument
+
+	FixedKeys   bool // the positions of the keys depend only on the number of arguments
+	KeyPatterns bool // an argument may be a pattern for key names
 
 	min     int      // the number of required arguments
 	depth   int      // nesting depth of optional groups
@@ -26,7 +26,8 @@ func (s *Spec) CheckArity(argc int) bool {
 	return argc >= -s.Arity
 }
 
-// A KeySpec is a Redis key specification. It locates keys in a command's arguments, where the name has index 0.
+// A KeySpec is a Redis key specification. It tells clients where the keys are in a command's arguments, where the name
+// has index 0. Unless it is plain, it can be wrong for unusual arguments, so the server uses [Walker.FindKeys].
 type KeySpec struct {
 	Flags   KeyFlags
 	Unknown bool   // the keys cannot be derived from the arguments
@@ -50,101 +51,9 @@ func (k *KeySpec) End() int {
 	return k.Begin + k.Last
 }
 
-// Find returns the indexes of the keys in argv, which starts with the command name. ok is false if argv is too
-// short or the spec cannot locate the keys.
-func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
-	first := k.Begin
-	last := k.End()
-	switch {
-	case k.Unknown, k.Begin < 0:
-		return nil, false
-	case k.Limit > 0:
-		at := k.afterKeyword(argv)
-		if len(at) == 0 {
-			return nil, false
-		}
-		first = at[0]
-		last = first + (len(argv)-first)/k.Limit + k.Last
-	case k.Keyword != "":
-		return k.afterKeyword(argv), true
-	case k.Num:
-		if k.Begin >= len(argv) {
-			return nil, false
-		}
-		n, isInt := ParseInt(argv[k.Begin])
-		if !isInt || n < 1 || n > int64((len(argv)-k.Begin-1)/k.Step) {
-			return nil, false
-		}
-		first, last = k.Begin+1, k.Begin+int(n)*k.Step
-	case last < 0:
-		last += len(argv)
-	}
-	if last >= len(argv) || first > last {
-		return nil, false
-	}
-	for i := first; i <= last; i += k.Step {
-		at = append(at, i)
-	}
-	return at, true
-}
-
-// afterKeyword finds a key that is introduced by a keyword, such as the key after STORE. It searches argv for
-// k.Keyword, starting at index k.Begin, and returns a slice with one element: the index of the argument after the
-// first match. It returns nil if the keyword is absent or is the last argument.
-func (k *KeySpec) afterKeyword(argv [][]byte) []int {
-	for i := k.Begin; i+1 < len(argv); i++ {
-		if equalFold(argv[i], k.Keyword) {
-			return []int{i + 1}
-		}
-	}
-	return nil
-}
-
-// KeyOfOption locates a key that is given as the value of an option, such as the key after SORT's STORE. It
-// considers only options whose key is described by the key spec s.Keys[i]. It returns the key's index in argv, or 0
-// if there is no such option. If the option is repeated, the last one counts. argv need not be a valid command,
-// because KeyOfOption only looks for option tokens and skips their values.
-func (s *Spec) KeyOfOption(i int, argv [][]byte) (at int) {
-	for pos := s.nameLen + s.min; pos < len(argv); pos++ {
-		a := s.option(argv[pos])
-		switch {
-		case a == nil:
-		case a.Type != "key":
-			pos += a.numArgs()
-		case a.KeySpec == i && pos+1 < len(argv):
-			at = pos + 1
-		}
-	}
-	return at
-}
-
-// option returns the argument that is introduced by the given token, or nil if there is none.
-func (s *Spec) option(word []byte) *Argument {
-	for i := range s.Arguments {
-		if a := &s.Arguments[i]; a.Token != "" && strings.EqualFold(a.Token, string(word)) {
-			return a
-		}
-	}
-	return nil
-}
-
 // NamesKeys reports whether the argument is covered by one of the command's key specs, which tell clients where to
 // find the keys.
 func (a *Argument) NamesKeys() bool { return a.Type == "key" || a.KeySpec > 0 }
-
-// numArgs returns the number of command-line arguments that a occupies, excluding its token.
-func (a *Argument) numArgs() (n int) {
-	switch a.Type {
-	case "pure-token", "oneof":
-		return 0
-	case "block":
-		for i := range a.Arguments {
-			n += a.Arguments[i].numArgs()
-		}
-		return n
-	}
-	return 1
-}
 
 // An Argument is a node of the argument tree that COMMAND DOCS returns.
 type Argument struct {
@@ -174,6 +83,7 @@ func Describe(nameLen int, walk func(*Walker)) *Spec {
 	for len(w.open) > 1 {
 		w.close()
 	}
+	s.FixedKeys = !slices.ContainsFunc(s.Keys, func(k KeySpec) bool { return !k.Plain() })
 	s.Arity = nameLen + s.min
 	if s.Variadic {
 		s.Arity = -s.Arity
@@ -223,6 +133,7 @@ func (w *Walker) EmptyToken(name string) { w.add(Argument{Name: name, Type: "pur
 // one that covers this argument.
 func (w *Walker) AsKeyPattern() {
 	if w.mode == describing {
+		w.spec.KeyPatterns = true
 		w.spec.next.Type = "pattern"
 		w.spec.next.KeySpec = slices.IndexFunc(w.spec.Keys, func(k KeySpec) bool { return k.Unknown })
 	}

@@ -35,11 +35,12 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchSt
 	if w.err == nil && w.Rest()%2 != 0 {
 		w.Fail(errUneven)
 	}
-	*keys = w.takeKeys(w.Rest() / 2)
+	*keys = w.takeKeys(w.Rest()/2, f)
 	w.List("id", ids)
 }
 
-// KeysOption declares an option after which all arguments are keys, and reports whether it is present.
+// KeysOption declares an option after which all arguments are keys, and reports whether it is present. They
+// replace the keys before it.
 func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: -2, Last: -1, Step: 1})
@@ -50,7 +51,8 @@ func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *b
 		return false
 	}
 	if w.mode == decoding {
-		*keys = w.takeKeys(w.Rest())
+		w.KeepKeys(0)
+		*keys = w.takeKeys(w.Rest(), f)
 		return true
 	}
 	for _, k := range *keys {

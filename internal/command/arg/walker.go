@@ -37,7 +37,8 @@ type Walker struct {
 	out  [][]byte // encoded arguments
 	text []byte   // storage for the numbers in out
 
-	*describeState // nil unless describing or in Tokens, which keeps each client's Walker small
+	search         *keySearch // nil unless in FindKeys
+	*describeState            // nil unless describing or in Tokens, which keeps each client's Walker small
 }
 
 // Hashed is the precomputed key hash of the argument whose first byte is at address At.
@@ -149,7 +150,7 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	switch w.mode {
 	case decoding:
 		if b, ok := w.next(); ok {
-			w.addKey(k, b)
+			w.addKey(k, b, f)
 		}
 	case encoding:
 		w.put(k.B)
@@ -160,7 +161,8 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 }
 
 // KeyOption declares an option whose value is a key, and reports whether it is present. When encoding, set
-// specifies whether to write the option.
+// specifies whether to write the option. The command must have one other key, which comes first. If such options are
+// repeated, the last one counts.
 func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: w.spec.nameLen + w.spec.min, Step: 1})
@@ -170,13 +172,17 @@ func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bo
 	if !w.OptionN(token, 1, &set) {
 		return false
 	}
+	w.KeepKeys(1)
 	w.Key(k, f)
 	return true
 }
 
-// addKey stores the key named b in *k and appends it to w.Keys. It assigns both field by field, because copying a
-// Key right after its fields were written stalls the processor.
-func (w *Walker) addKey(k *engine.Key, b []byte) {
+// addKey stores the key named b, the argument just consumed, in *k and appends it to w.Keys. It assigns both field by
+// field, because copying a Key right after its fields were written stalls the processor.
+func (w *Walker) addKey(k *engine.Key, b []byte, f KeyFlags) {
+	if s := w.search; s != nil {
+		s.uses = append(s.uses, KeyUse{s.nameLen + w.pos - 1, f})
+	}
 	hash := w.Prehashed.Hash
 	if w.Prehashed.At != unsafe.SliceData(b) || len(b) == 0 {
 		hash = engine.HashOf(b)
@@ -208,7 +214,7 @@ func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	switch w.mode {
 	case decoding:
-		*keys = w.takeKeys(w.Rest() - trailing)
+		*keys = w.takeKeys(w.Rest()-trailing, f)
 	case encoding:
 		for i := range *keys {
 			w.put((*keys)[i].B)
@@ -221,12 +227,12 @@ func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 }
 
 // takeKeys decodes n keys and returns them as a subslice of w.Keys.
-func (w *Walker) takeKeys(n int) []engine.Key {
+func (w *Walker) takeKeys(n int, f KeyFlags) []engine.Key {
 	at := len(w.Keys)
 	w.Keys = slices.Grow(w.Keys, max(min(n, w.Rest()), 0))
 	for range n {
 		if b, ok := w.next(); ok {
-			w.addKey(new(engine.Key), b)
+			w.addKey(new(engine.Key), b, f)
 		}
 	}
 	return w.Keys[at:len(w.Keys):len(w.Keys)]
@@ -244,7 +250,7 @@ func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 			w.Fail(ErrArity(name))
 			return
 		}
-		*pairs = w.takePairs(w.Rest() / 2)
+		*pairs = w.takePairs(w.Rest()/2, f)
 	case encoding:
 		w.putPairs(*pairs)
 	default:
@@ -479,11 +485,12 @@ func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 
 // KeyUnlisted declares a key argument whose position COMMAND cannot report, such as the destination of SORT STORE.
 // The command must call UnknownKeys just before: COMMAND DOCS reports the key spec from that call as the one that
-// covers this argument.
-func (w *Walker) KeyUnlisted(k *engine.Key) {
+// covers this argument. It is otherwise like the value of a KeyOption.
+func (w *Walker) KeyUnlisted(k *engine.Key, f KeyFlags) {
 	if w.mode == describing {
 		w.add(Argument{Name: "destination", Type: "key", KeySpec: len(w.spec.Keys) - 1})
 		return
 	}
-	w.Key(k, 0)
+	w.KeepKeys(1)
+	w.Key(k, f)
 }

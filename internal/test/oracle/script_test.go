@@ -78,7 +78,8 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 
 func TestNewestScriptsOnRedis8(t *testing.T) {
 	testenv.Slow(t)
-	for name, scripts := range map[string]string{"redis-8.6": `_8\.[246]\.`, "redis-8.8": `_8\.[2468]\.`} {
+	servers := map[string]string{"redis-8.6": `_8\.[246]\.`, "redis-8.8": `_8\.[2468]\.`, "redis-8.12": `_8\.12\.`}
+	for name, scripts := range servers {
 		t.Run(name, func(t *testing.T) { runScripts(t, other(name), regexp.MustCompile(scripts).MatchString) })
 	}
 }
