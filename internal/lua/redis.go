@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/residedb/reside/internal/wire"
@@ -112,8 +110,8 @@ func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 
 // appendArg appends f as a command argument, with full precision instead of Lua's 14 digits.
 func appendArg(b []byte, f float64) []byte {
-	if math.Abs(f) <= math.MaxInt64/2 && f == math.Trunc(f) {
-		return strconv.AppendInt(b, int64(f), 10)
+	if f == 0 {
+		return append(b, '0') // also for -0
 	}
 	return wire.AppendDouble(b, f)
 }

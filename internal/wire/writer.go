@@ -356,8 +356,8 @@ func (w *Writer) Verbatim(format, text string) {
 // Raw appends b, which must already be encoded as RESP.
 func (w *Writer) Raw(b []byte) { w.Buf = append(w.Buf, b...) }
 
-// AppendDouble appends f as Redis 7.2 formats doubles: the shortest text that round-trips, integers without a
-// decimal point, and "inf", "-inf" or "nan".
+// AppendDouble appends f as Redis 7.2 formats doubles: a whole number up to 2^62 as its exact integer, any other
+// number as the shortest text that round-trips, and "inf", "-inf" or "nan".
 func AppendDouble(dst []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -372,7 +372,7 @@ func AppendDouble(dst []byte, f float64) []byte {
 		}
 		return append(dst, '0')
 	}
-	if f == math.Trunc(f) && math.Abs(f) < 1<<52 {
+	if f == math.Trunc(f) && math.Abs(f) <= 1<<62 {
 		return strconv.AppendInt(dst, int64(f), 10)
 	}
 	return appendShortest(dst, f)

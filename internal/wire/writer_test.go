@@ -87,6 +87,20 @@ func TestLongReplyIsMeasuredFirst(t *testing.T) {
 	}
 }
 
+func TestAppendDoubleWritesWholeNumbersExactly(t *testing.T) {
+	for f, want := range map[float64]string{
+		5e15:         "5000000000000000",
+		1799419354e9: "1799419354000000000",
+		1<<60 + 256:  "1152921504606847232",
+		1 << 62:      "4611686018427387904",
+		-1 << 62:     "-4611686018427387904",
+		1<<62 + 1024: "4611686018427389000",
+		5e18:         "5e+18",
+	} {
+		require.Equal(t, want, string(AppendDouble(nil, f)))
+	}
+}
+
 func TestAppendDoubleSwitchesToExponent(t *testing.T) {
 	for _, want := range []string{
 		"1.5", "-0.001", "0.0012345678", "0.000123", "1.234567e-4", "9999.1234567", "10000.123456", "1.00001234567e+4",
