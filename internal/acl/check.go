@@ -72,6 +72,11 @@ func (r *Rules) ReadsAnyKey(c Call) bool {
 	return false
 }
 
+// Reads reports whether a selector allows reading key.
+func (r *Rules) Reads(key []byte) bool {
+	return slices.ContainsFunc(r.selectors, func(s Selector) bool { return s.allowsKey(key, Read) })
+}
+
 // AllowsChannel reports whether a selector allows a subscription to the named channel or pattern.
 func (r *Rules) AllowsChannel(name []byte, isPattern bool) bool {
 	return slices.ContainsFunc(r.selectors, func(s Selector) bool { return s.allowsChannel(name, isPattern) })

@@ -195,3 +195,18 @@ func editWords(line, words []string, edits []byte) []string {
 	}
 	return line
 }
+
+// TestBroadcastOmitsForbiddenKeys follows Redis 8.12. Redis 7.2 sends the names of all keys.
+func TestBroadcastOmitsForbiddenKeys(t *testing.T) {
+	_, addr := start(t, Options{})
+	admin, user := connect(t, addr), connect(t, addr)
+	admin.ok("ACL SETUSER u on nopass +@all ~mine %W~inbox (%R~shared)")
+	user.run("HELLO 3 AUTH u x")
+	user.ok("CLIENT TRACKING ON BCAST")
+	admin.ok("SET theirs 1", "SET inbox 1", "MSET theirs 2 mine 2", "SET shared 1", "FLUSHALL")
+	for _, keys := range []string{`["mine"]`, `["shared"]`, "nil"} {
+		push, err := user.Receive()
+		require.NoError(t, err)
+		require.Equal(t, `>["invalidate" `+keys+"]", push.String())
+	}
+}

@@ -226,6 +226,13 @@ func (c *conn) setTracking(next tracking) error {
 // command, such as BLPOP, changed them when it was served. In both cases the client receives the message after that
 // command's reply.
 func (c *conn) invalidate(target int64, keys []string, own, wasServed bool) {
+	// A broadcast covers keys that the client has never read, so it could reveal the names of forbidden ones.
+	if rules := c.currentUser().Rules(); keys != nil && !rules.Unrestricted() && c.trackingOptions().bcast {
+		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !rules.Reads([]byte(key)) })
+		if len(keys) == 0 {
+			return
+		}
+	}
 	by := direct
 	if wasServed {
 		by = served
