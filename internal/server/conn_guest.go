@@ -10,11 +10,11 @@ import (
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/wire"
-	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // A Host intercepts the commands of one client, and either answers them itself or passes them to the server. Its
-// methods are called from the client's goroutine, and may block.
+// methods are called from the goroutine that serves the client. They may block, but delay the other clients of an
+// event loop for a moment unless they call Guest.Watch first.
 type Host interface {
 	// Command answers a command with Guest.Run or Guest.Write, and reports whether the connection stays open.
 	Command(words []string) (stay bool)
@@ -49,7 +49,7 @@ type Guest struct {
 // served until Start is called.
 func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c := newClient(s)
-	c.sock = transport.New(nc)
+	c.sock = s.loops.Adopt(nc)
 	c.net = c.sock
 	c.openInput()
 	c.guest = &Guest{conn: c, host: h}

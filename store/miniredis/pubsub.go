@@ -7,8 +7,8 @@ import (
 )
 
 type (
-	// A Subscriber receives pub/sub messages without a connection. Publishers block until the message has been
-	// received.
+	// A Subscriber receives pub/sub messages without a connection. Publishers do not wait for it: its messages are
+	// queued without a limit.
 	Subscriber = standin.Subscriber
 	// A PubsubMessage is a message received through a channel subscription.
 	PubsubMessage = standin.PubsubMessage
@@ -21,7 +21,6 @@ func (m *Miniredis) NewSubscriber() *Subscriber { return m.backend.NewSubscriber
 
 // Publish publishes message to channel and returns the number of subscriptions that received it.
 func (m *Miniredis) Publish(channel, message string) int {
-	defer m.backend.AwaitSubscribers(nil)
 	return directOrZero(m.db(), func(t *tx) int { return t.do("PUBLISH", channel, message).int() })
 }
 

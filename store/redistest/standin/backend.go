@@ -56,6 +56,7 @@ func (b *Backend) core() *server.Server {
 	defer b.mu.Unlock()
 	if b.redis == nil || b.redis.Closing() {
 		b.redis = server.New(b.eng, nil, server.Options{Unprotected: true, Handles: &b.handles})
+		b.redis.Fake(false)
 		for name, password := range b.users {
 			b.redis.SetHostUser(name, password)
 		}

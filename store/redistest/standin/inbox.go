@@ -6,78 +6,100 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// An inbox forwards messages from the pub/sub broker, which must not block, to unbuffered channels. Each pending
-// message has a goroutine, which waits for that of the previous message to preserve the order.
+// An inbox forwards messages from the pub/sub broker, which must not block, to channels.
 type inbox struct {
-	plain   chan PubsubMessage
-	matched chan PubsubPmessage
-
-	mu      sync.Mutex
-	last    chan struct{} // closed when the last message is received or dropped; nil before the first
-	dropped chan struct{} // closed to drop the pending messages
-	closed  bool
+	plain   queue[PubsubMessage]
+	matched queue[PubsubPmessage]
 }
 
+// queueBuffer is the number of unread messages that need no goroutine.
+const queueBuffer = 256
+
 func (in *inbox) open() {
-	in.plain = make(chan PubsubMessage)
-	in.matched = make(chan PubsubPmessage)
-	in.dropped = make(chan struct{})
+	in.plain.out = make(chan PubsubMessage, queueBuffer)
+	in.matched.out = make(chan PubsubPmessage, queueBuffer)
 }
 
 func (in *inbox) Take(m *pubsub.Message) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if in.closed {
-		return
-	}
-	before := in.last
-	in.last = make(chan struct{})
 	if m.Kind == pubsub.Pattern {
-		go send(in.matched, PubsubPmessage{string(m.Pattern), string(m.Channel), string(m.Payload)}, before, in.dropped, in.last)
+		in.matched.add(PubsubPmessage{string(m.Pattern), string(m.Channel), string(m.Payload)})
 	} else {
-		go send(in.plain, PubsubMessage{string(m.Channel), string(m.Payload)}, before, in.dropped, in.last)
+		in.plain.add(PubsubMessage{string(m.Channel), string(m.Payload)})
 	}
 }
 
-func send[M any](to chan<- M, m M, before, dropped <-chan struct{}, done chan<- struct{}) {
-	defer close(done)
-	if before != nil {
-		<-before
-	}
-	select {
-	case to <- m:
-	case <-dropped:
-	}
+// A queue is a channel without a limit. While the channel is full, a goroutine forwards the further messages.
+type queue[M any] struct {
+	out chan M
+
+	mu      sync.Mutex
+	backlog []M
+	stop    chan struct{} // ends the goroutine; nil while there is none
+	closed  bool
 }
 
-// wait blocks until all pending messages have been received or dropped, or stop is closed.
-func (in *inbox) wait(stop <-chan struct{}) {
-	in.mu.Lock()
-	last := in.last
-	in.mu.Unlock()
-	if last == nil {
+func (q *queue[M]) add(m M) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed {
 		return
 	}
-	select {
-	case <-last:
-	case <-stop:
+	if q.stop == nil {
+		select {
+		case q.out <- m:
+			return
+		default:
+			q.stop = make(chan struct{}, 1)
+			go q.forward(q.stop)
+		}
+	}
+	q.backlog = append(q.backlog, m)
+}
+
+func (q *queue[M]) forward(stop <-chan struct{}) {
+	for m, ok := q.next(); ok; m, ok = q.next() {
+		select {
+		case q.out <- m:
+		case <-stop:
+		}
 	}
 }
 
-// drop discards the pending messages.
-func (in *inbox) drop() {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	close(in.dropped)
-	in.dropped = make(chan struct{})
+// next removes the first message of the backlog. If there is none, the goroutine must end.
+func (q *queue[M]) next() (m M, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.backlog) == 0 {
+		q.stop = nil
+		if q.closed {
+			close(q.out)
+		}
+		return m, false
+	}
+	m = q.backlog[0]
+	q.backlog = q.backlog[1:]
+	return m, true
 }
 
-func (in *inbox) close() {
-	in.mu.Lock()
-	in.closed = true
-	in.mu.Unlock()
-	in.drop()
-	in.wait(nil)
-	close(in.plain)
-	close(in.matched)
+// dropBacklog discards the messages that do not fit into the channel, so that the goroutine ends.
+func (q *queue[M]) dropBacklog() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.backlog = nil
+	select {
+	case q.stop <- struct{}{}:
+	default:
+	}
+}
+
+// close closes the channel after the last message. It reports whether a goroutine is still forwarding messages.
+func (q *queue[M]) close() (forwarding bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	if q.stop != nil {
+		return true
+	}
+	close(q.out)
+	return false
 }

@@ -152,7 +152,8 @@ func (s *Server) Close() {
 	}
 	s.running.Wait()
 	for _, sub := range s.backend.allSubscribers() {
-		sub.inbox.drop()
+		sub.inbox.plain.dropBacklog()
+		sub.inbox.matched.dropBacklog()
 	}
 }
 

@@ -26,9 +26,6 @@ func (v *session) run(words []string) {
 	v.peer.Flush()
 	v.server.backend.admit()
 	v.guest.Run(words)
-	if strings.EqualFold(words[0], "publish") {
-		v.server.backend.AwaitSubscribers(v.server.closed)
-	}
 	v.guest.Flush()
 	proto, name := v.guest.Profile()
 	v.peer.Block(func(*Writer) {

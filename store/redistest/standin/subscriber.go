@@ -22,8 +22,8 @@ type PubsubPmessage struct {
 	Message string // its payload
 }
 
-// A Subscriber receives pub/sub messages without a connection. Publishers block until the message has been
-// received.
+// A Subscriber receives pub/sub messages without a connection. Publishers do not wait for it: its messages are
+// queued without a limit.
 type Subscriber struct {
 	backend *Backend
 	inbox   inbox
@@ -48,18 +48,11 @@ func (b *Backend) allSubscribers() []*Subscriber {
 	return b.subscribers
 }
 
-// AwaitSubscribers blocks until every Subscriber has received the messages published so far, or stop is closed.
-func (b *Backend) AwaitSubscribers(stop <-chan struct{}) {
-	for _, s := range b.allSubscribers() {
-		s.inbox.wait(stop)
-	}
-}
-
 // Messages returns the channel that delivers messages for subscriptions made with Subscribe.
-func (s *Subscriber) Messages() <-chan PubsubMessage { return s.inbox.plain }
+func (s *Subscriber) Messages() <-chan PubsubMessage { return s.inbox.plain.out }
 
 // Pmessages returns the channel that delivers messages for subscriptions made with Psubscribe.
-func (s *Subscriber) Pmessages() <-chan PubsubPmessage { return s.inbox.matched }
+func (s *Subscriber) Pmessages() <-chan PubsubPmessage { return s.inbox.matched.out }
 
 // Subscribe subscribes to channel c and returns the total number of subscriptions.
 func (s *Subscriber) Subscribe(c string) int { return s.set(pubsub.Channel, c, true) }
@@ -122,11 +115,10 @@ func (s *Subscriber) Publish(c, msg string) (n int) {
 			break
 		}
 	}
-	s.inbox.wait(nil)
 	return n
 }
 
-// Close ends all subscriptions, and closes Messages and Pmessages.
+// Close ends all subscriptions, and closes Messages and Pmessages after the messages that are still unread.
 func (s *Subscriber) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +131,11 @@ func (s *Subscriber) Close() {
 		}
 	}
 	clear(s.names[:])
-	s.inbox.close()
+	plainLeft := s.inbox.plain.close()
+	matchedLeft := s.inbox.matched.close()
+	if plainLeft || matchedLeft {
+		return // Server.Close must find s, in case the messages are never read
+	}
 	b := s.backend
 	b.mu.Lock()
 	defer b.mu.Unlock()

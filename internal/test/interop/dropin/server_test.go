@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -146,6 +147,28 @@ func TestSubscriber(t *testing.T) {
 		}
 		require.Equal(t, "123", heard)
 		require.Empty(t, m.PubSubChannels(""))
+	})
+}
+
+func TestPublishDoesNotWaitForSubscriber(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := miniredis.NewMiniRedis()
+		defer m.Close()
+		c, read, unread := dial(t, m), m.NewSubscriber(), m.NewSubscriber()
+		read.Subscribe("news")
+		unread.Psubscribe("n*")
+		var want, got []string
+		for i := range 300 { // more than the channel holds
+			want = append(want, strconv.Itoa(i), "direct")
+			c.do("PUBLISH news "+strconv.Itoa(i), proto.Int(2))
+			require.Equal(t, 2, m.Publish("news", "direct"))
+		}
+		read.Close()
+		unread.Close()
+		for msg := range read.Messages() {
+			got = append(got, msg.Message)
+		}
+		require.Equal(t, want, got)
 	})
 }
 
