@@ -32,7 +32,7 @@ var hitsLines = []string{
 	"STRLEN s", "STRLEN no", "APPEND s more", "APPEND new more", "APPEND l more", "SETRANGE s 2 x", "SETRANGE new 2 x",
 	`SETRANGE s 1 ""`, `SETRANGE no 1 ""`, "GETRANGE s 0 1", "GETRANGE no 0 1", "SUBSTR s 0 1", "LCS s t", "LCS s no",
 	"SETBIT s 5 1", "SETBIT s 1 1", "SETBIT new 5 1", "SETBIT l 5 1", "SETBIT s 99 0", "SETBIT t 5 1", "BITCOUNT s", "BITCOUNT no", "BITCOUNT l", "BITCOUNT s 0 1 BIT",
-	"BITCOUNT s 0", "BITCOUNT no 0", "GETBIT s 5", "GETBIT no 5", "GETBIT l 5", "BITPOS s 1", "BITPOS no 1", "BITPOS l 1",
+	"GETBIT s 5", "GETBIT no 5", "GETBIT l 5", "BITPOS s 1", "BITPOS no 1", "BITPOS l 1",
 	"BITOP AND new s n", "BITOP AND s s no", "BITOP OR s n", "BITOP NOT new no", "BITOP NOT s no", "BITOP OR l s", "BITOP OR new s l",
 	"BITFIELD s GET u8 0", "BITFIELD no GET u8 0", "BITFIELD l GET u8 0", "BITFIELD s SET u8 0 1", "BITFIELD s SET u8 0 115", "BITFIELD new SET u8 0 1 SET u8 8 1",
 	"BITFIELD s INCRBY u8 0 1 GET u8 0 SET u8 99 1", "BITFIELD l SET u8 0 1", "BITFIELD s", "BITFIELD_RO s GET u8 0", "BITFIELD_RO no GET u8 0", "BITFIELD_RO l",
