@@ -54,6 +54,9 @@ func (g *Group) Set(m *hashslot.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
 		for _, c := range s.clients() {
+			if c.isAdmin() {
+				continue
+			}
 			sr := c.router.(*slotRouter)
 			if sr.node.failed() {
 				c.kill(nil)

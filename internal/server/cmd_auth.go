@@ -99,8 +99,8 @@ func (c *conn) authenticated() bool {
 	return !c.mustAuthenticate() && (c.guest == nil || c.guest.authenticated())
 }
 
-// setUser sets the client's user and whether it is authenticated, starting with its next command. A cluster
-// peer keeps its user.
+// setUser sets the client's user and whether it is authenticated, starting with its next command. A trusted
+// client keeps its user.
 func (c *conn) setUser(u *acl.User, authed bool) {
 	if c.trusted {
 		return

@@ -124,7 +124,7 @@ func (c *conn) key(b []byte) engine.Key { return engine.KeyOf(b).In(c.db) }
 
 func debugActiveExpire(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	off := string(args[0]) == "0"
-	c.srv.config.expiryOff.Store(off)
+	c.srv.expiryOff.Store(off)
 	tx.SetActiveExpire(!off)
 	return okReply, nil
 }

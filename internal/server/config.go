@@ -46,7 +46,7 @@ func (a *configGetArgs) walk(w *arg.Walker) { w.List("parameter", &a.patterns) }
 
 func (c *conn) configGet(a configGetArgs) ([][]byte, error) {
 	var r [][]byte
-	d := c.srv.config.draft()
+	d := c.srv.draft()
 	for i := range params {
 		p := &params[i]
 		fits := func(pattern []byte) bool {
@@ -85,7 +85,7 @@ func (s *Server) draft() *draft {
 // configSet implements CONFIG SET. It makes all changes on a copy of the configuration first, so an invalid value
 // leaves the configuration unchanged.
 func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
-	srv := c.srv.config
+	srv := c.srv
 	if c.tx == nil { // otherwise EXEC holds the lock
 		defer c.lockConfig()()
 
@@ -124,7 +124,7 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 
 // lockConfig locks configMu, and returns the function that unlocks it.
 func (c *conn) lockConfig() (unlock func()) {
-	mu := &c.srv.config.configMu
+	mu := &c.srv.configMu
 	if !mu.TryLock() {
 		c.sock.HandOver()
 		mu.Lock()
@@ -189,7 +189,7 @@ func badParam(name, why string) error {
 
 func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
 	c.counter.flush()
-	c.srv.config.stats.reset()
+	c.srv.stats.reset()
 	c.srv.repl.ResetCounts()
 	c.srv.resetEngineStats()
 	return r, c.withAllLocks(func(tx *engine.Tx) { tx.ResetStats() })

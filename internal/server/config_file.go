@@ -20,7 +20,7 @@ import (
 
 // configRewrite implements CONFIG REWRITE.
 func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
-	s := c.srv.config
+	s := c.srv
 	if s.rewrite == nil {
 		return r, arg.Errf("The server is running without a config file")
 	}

@@ -33,7 +33,7 @@ type conn struct {
 	mayIdle    bool           // no byte of the next command has arrived
 	received   bool           // the client has sent data since it was last idle
 	local      bool           // connected through a UNIX socket
-	trusted    bool           // connected through ServePeer
+	trusted    bool           // connected through ServePeer or ServeAdmin
 	turnWanted transport.Turn // when to send the replies, if they are deferred
 	id         int64
 	created    int64 // unix ms
@@ -135,8 +135,10 @@ func (c *conn) openInput() {
 }
 
 // newClient returns a conn that has no network connection yet.
-func newClient(s *Server) *conn {
-	c := &conn{srv: s, eng: s.eng, table: s.table, hook: s.opt.Hook, id: s.lastID.Add(1)}
+func newClient(s *Server) *conn { return newClientWithID(s, s.lastID.Add(1)) }
+
+func newClientWithID(s *Server, id int64) *conn {
+	c := &conn{srv: s, eng: s.eng, table: s.table, hook: s.opt.Hook, id: id}
 	c.calls.wrap = s.wrapCall
 	c.router = s.cluster.newRouter(c)
 	c.blocking.pause = &s.pause

@@ -29,7 +29,7 @@ func (c *conn) dispatch(argv [][]byte) {
 		argv = cloneArgs(argv)
 	}
 	cmd, rest, err := c.find(argv)
-	if cmd == nil && c.trusted && lower(argv[0]) == "shard" {
+	if cmd == nil && c.routing.findPrefixed != nil && lower(argv[0]) == "shard" {
 		cmd, argv, rest, err = c.routing.findPrefixed(argv)
 	}
 	if c.sock.InMemory() && !c.beginInMemory(cmd, argv, err) {
@@ -167,7 +167,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	if err == nil && c.inSubscribeMode() && !flags.Has(command.AllowSubscribed) {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
-	if err == nil && c.srv.pause.on.Load() {
+	if err == nil && c.srv.pause.on.Load() && !c.isAdmin() {
 		if c.sock.Inline() {
 			return errMove
 		}

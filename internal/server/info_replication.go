@@ -129,7 +129,7 @@ func infoReplication(report *report) {
 // offset 0, so that Sentinel does not promote it with its old data.
 func infoLink(report *report, st repl.Status, config repl.Config) {
 	l := st.Link
-	set := report.conn.srv.config.settings.Load()
+	set := report.conn.srv.settings.Load()
 	host, port := hostAndPort(l.Address)
 	up := l.Phase == repl.Following
 	offset := orElse(l.Outdated, 0, st.Offset)

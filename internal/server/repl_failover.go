@@ -51,7 +51,7 @@ func (a *failoverArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
-	s := c.srv.config
+	s := c.srv
 	if a.abort {
 		return r, orElse(s.failoverTask.abort(c), nil, arg.Errf("No failover in progress."))
 	}

@@ -72,7 +72,7 @@ func checkHost(host string) error {
 }
 
 func (c *conn) replicaOf(a primaryArgs) (string, error) {
-	s := c.srv.config
+	s := c.srv
 	st := c.srv.repl.Status()
 	address, err := a.address()
 	switch {
@@ -157,12 +157,12 @@ func (s *Server) linkSettings() replica.Settings {
 
 // dialConfig returns the dialer and TLS configuration for connections to other servers.
 func (s *Server) dialConfig() replica.Access {
-	in := replica.Access{Dial: s.config.dial}
+	in := replica.Access{Dial: s.dial}
 	if in.Dial == nil {
 		in.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errNoDial }
 	}
-	if s.config.settings.Load().replicationTLS {
-		in.TLS = s.config.opt.clientTLS()
+	if s.settings.Load().replicationTLS {
+		in.TLS = s.opt.clientTLS()
 	}
 	return in
 }

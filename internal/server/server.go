@@ -28,7 +28,6 @@ type Server struct {
 	eng          *engine.Engine
 	persist      *durable.Manager // nil for an in-memory store
 	table        *command.Table
-	config       *Server // the server that CONFIG applies to: this one, except for an AdminServer
 	opt          Options
 	cluster      membership
 	settings     atomic.Pointer[settings]
@@ -76,10 +75,11 @@ type Server struct {
 
 	mu        sync.Mutex
 	conns     map[int64]*conn
-	peers     int       // the number of conns from ServePeer
+	peers     int       // the number of conns from ServePeer and ServeAdmin
 	lastFull  time.Time // see Summary.LastFull
 	listeners map[net.Listener]struct{}
 	lastID    atomic.Int64
+	adminID   atomic.Int64 // counts down; see ServeAdmin
 	closing   bool
 	shutting  chan struct{} // closed when closing is set
 	left      chan struct{} // signaled when a client disconnects
@@ -127,7 +127,6 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 		conns:     map[int64]*conn{},
 		listeners: map[net.Listener]struct{}{},
 	}
-	srv.config = srv
 	srv.cluster = &standalone{srv, [1]*engine.Engine{eng}}
 	srv.quick = quickCommands()
 	if srv.sentinel() != nil {
@@ -148,14 +147,6 @@ func New(eng *engine.Engine, k *durable.Manager, o Options) *Server {
 	srv.scripts.SetRedisVersion(srv.settings.Load().version)
 	srv.following, srv.unfollow = context.WithCancel(srv.ctx)
 	return srv
-}
-
-// AdminServer returns a second server of the same engine, for use by the embedding program. It has default options,
-// so no password and no hook, and its CONFIG commands apply to s.
-func (s *Server) AdminServer() *Server {
-	aside := New(s.eng, s.persist, Options{Handles: s.opt.Handles})
-	aside.config = s
-	return aside
 }
 
 // commandTable returns the immutable command table that all servers share. Building it takes longer than the rest

@@ -66,7 +66,8 @@ func (s *Server) accept(nc net.Conn) {
 func (s *Server) register(c *conn) (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.cluster.state().failed {
+	nodeDown := s.cluster.state().failed && !c.isAdmin()
+	if s.closing || nodeDown {
 		return "-ERR server is shutting down\r\n"
 	}
 	if !c.trusted && int64(len(s.conns)-s.peers) >= s.settings.Load().maxClients {

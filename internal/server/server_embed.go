@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
@@ -29,6 +30,20 @@ func (s *Server) Fake(inlineHook bool) {
 // fakeMaxStep is how long one command of a fake may delay the other clients. It exceeds the time for which a busy
 // machine suspends a thread, so that later commands do not overtake a short one.
 const fakeMaxStep = 50 * time.Millisecond
+
+// ServeAdmin serves nc as a client of the test that owns s, until disconnect is called. The client needs no password,
+// has all commands under their original names, and bypasses the hook, pauses and cluster routing. Its ID is negative,
+// so that it does not change those of other clients. s must not be a sentinel.
+func (s *Server) ServeAdmin(nc net.Conn) (disconnect func()) {
+	c := newClientWithID(s, s.adminID.Add(-1))
+	c.router = nil
+	c.calls.wrap = nil
+	c.serveTrusted(nc)
+	return func() { c.kill(nil) }
+}
+
+// isAdmin reports whether the client is connected through ServeAdmin.
+func (c *conn) isAdmin() bool { return c.id < 0 }
 
 // limitWait returns how long a client's command may hold up the store while it waits for another server, given that
 // the client allows d.

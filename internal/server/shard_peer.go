@@ -26,20 +26,25 @@ func (s *Server) ServePeer(nc net.Conn) {
 
 func (s *Server) acceptPeer(nc net.Conn) {
 	c := newClient(s)
+	c.routing.findPrefixed = c.router.(*shardRouter).findAddressed
+	c.serveTrusted(nc)
+}
+
+// serveTrusted starts serving c on nc, with all permissions and without the hook.
+func (c *conn) serveTrusted(nc net.Conn) {
 	c.trusted = true
 	c.user = acl.Root
 	c.authed = true
 	c.hook = nil
 	c.table = commandTable()
 	c.script.Table = commandTable()
-	c.routing.findPrefixed = c.router.(*shardRouter).findAddressed
 	c.idleTimeout.exempt = true
 	c.killedCh = make(chan struct{})
 	c.sock = transport.New(nc)
 	c.net = c.sock
 	c.openInput()
-	if s.register(c) != "" {
-		c.sock.Reject("") // the peer would take an error for the reply to its first command
+	if c.srv.register(c) != "" {
+		c.sock.Reject("") // the client would take an error for the reply to its first command
 		return
 	}
 	c.start()

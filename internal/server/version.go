@@ -36,4 +36,4 @@ func versionParam() param {
 }
 
 // reportedVersion returns the Redis version that the server reports to clients.
-func (s *Server) reportedVersion() string { return s.config.settings.Load().version.String() }
+func (s *Server) reportedVersion() string { return s.settings.Load().version.String() }

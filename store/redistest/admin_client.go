@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/wire/bufconn"
 )
 
-// An adminClient is an internal connection to the fake's store. Its commands are not recorded, are not affected by
-// faults and need no password. It uses a separate server that shares only the CONFIG settings.
+// An adminClient is an internal connection to the fake. Its commands are not recorded, are not affected by faults and
+// need no password.
 type adminClient struct {
 	net.Conn
 	r     *bufio.Reader
@@ -24,14 +24,14 @@ type adminClient struct {
 // newAdminClient returns an in-memory connection that bypasses faults, recording and authentication. The connection
 // is closed when ctx is done.
 func (s *Server) newAdminClient(ctx context.Context) *adminClient {
-	srv := s.server.AdminServer()
 	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: serverAddr})
-	s.runLabeled(func() { srv.ServeConn(serverConn) })
+	var disconnect func()
+	s.runLabeled(func() { disconnect = s.server.ServeAdmin(serverConn) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })
 	return &adminClient{client, bufio.NewReader(client), func() {
 		stop()
 		_ = client.Close()
-		_ = srv.Close()
+		disconnect()
 	}}
 }
 
@@ -71,11 +71,8 @@ func (r reply) firstError() error {
 
 // checkCommandName returns an error unless the words in name form a known command or subcommand.
 func (s *Server) checkCommandName(name []string) error {
-	b := s.newAdminClient(context.Background())
-	defer b.close()
-	r, err := b.do("COMMAND", "INFO", strings.Join(name, "|"))
-	if err == nil && (len(r.Items) != 1 || r.Items[0].Null) {
-		err = fmt.Errorf("unknown command %q", strings.Join(name, " "))
+	if known, _ := s.server.LookupCommand(strings.Join(name, "|")); !known {
+		return fmt.Errorf("unknown command %q", strings.Join(name, " "))
 	}
-	return err
+	return nil
 }

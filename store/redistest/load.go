@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/base/textfile"
 )
 
-// Load runs a script of commands against the store, and calls t.Fatalf at the first command that fails. A script
+// Load runs a script of commands against the fake, and calls t.Fatalf at the first command that fails. A script
 // has one command per line, in the syntax of redis-cli:
 //
 //	# users
@@ -27,7 +27,8 @@ import (
 // Arguments are separated by spaces. In double quotes, \n, \r, \t, \a, \b, \xHH, \" and \\ have the same meaning as
 // in Go; in single quotes the only escape is \'. Empty lines and lines that begin with # are skipped. All lines are
 // sent on one connection, so SELECT and MULTI affect the following lines. That connection needs no password, is not
-// affected by faults, and is not recorded in Commands.
+// affected by faults or pauses, and is not recorded in Commands. It is otherwise a client like any other, so
+// commands such as ACL SETUSER, SCRIPT LOAD and CLIENT KILL take effect for the fake's clients.
 //
 // A byte order mark of UTF-8 or UTF-16 is honored. Bytes that are not valid UTF-8 are passed through, since Redis
 // strings are binary-safe.

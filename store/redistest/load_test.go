@@ -123,6 +123,20 @@ func TestLoadConfigures(t *testing.T) {
 	p.do("AUTH secret", "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
 }
 
+func TestLoadRunsServerCommands(t *testing.T) {
+	s := New(t, Options{})
+	first := dial(t, s)
+	first.do("CLIENT ID", ":1\r\n")
+	s.Load(t, `ACL SETUSER app on >secret ~* +@all
+		SCRIPT LOAD "return 1"
+		CLIENT KILL ID 1`)
+	p := dial(t, s)
+	p.do("CLIENT ID", ":2\r\n")
+	p.do("AUTH app secret", "+OK\r\n")
+	p.do("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0", ":1\r\n")
+	p.do("CLIENT KILL TYPE normal", ":0\r\n") // neither the first client nor that of Load remains
+}
+
 func TestLoadThatBlocksFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}

@@ -193,7 +193,7 @@ func newServer(t testing.TB, opts Options) *Server {
 
 // Fork returns an independent fake with a copy of the data, seed and options of s, and of its clock if that is a
 // *Clock. The fork belongs to t, which may be a parallel subtest. Clients, faults, recorded commands, snapshots and
-// the log are not copied.
+// the log are not copied. Neither are the script cache and the users from ACL SETUSER: Load them into the fork.
 //
 // Values are shared copy-on-write, so Fork takes O(keys) time regardless of their size. It must not be called
 // inside a transaction.
