@@ -50,12 +50,8 @@ var since72 = map[string]string{
 
 // before80 maps the commands whose metadata follows a release before Redis 8.0 to the difference.
 var before80 = map[string]string{
-	"hexpire":    "7.4 refuses it when memory is used up",
-	"hpexpire":   "7.4 refuses it when memory is used up",
-	"hexpireat":  "7.4 refuses it when memory is used up",
-	"hpexpireat": "7.4 refuses it when memory is used up",
-	"wait":       "8.0 calls it blocking",
-	"waitaof":    "7.2 does not let scripts wait",
+	"wait":    "8.0 calls it blocking",
+	"waitaof": "7.2 does not let scripts wait",
 }
 
 // unimplemented lists the Redis commands that are not in the command table, by feature.
@@ -239,6 +235,9 @@ func TestCommandInfoMatchesList(t *testing.T) {
 		assert.Equal(t, l.group, m.Group, l.name)
 		assert.Equal(t, l.since, m.Since, l.name)
 		assert.Equal(t, l.arity, fmt.Sprint(n.Spec.Arity), "arity of %s", l.name)
+		if l.group == "hash" && strings.Contains(l.name, "expire") { // Redis 8.0 allows these in a full server
+			l.flags = strings.ReplaceAll(l.flags, "denyoom", "")
+		}
 		assert.Equal(t, visibleFlags(l.flags), sortedWords(n.Meta().Flags.AppendNames(nil), "movablekeys"), "flags of %s", l.name)
 		keys := strings.ReplaceAll(l.keys, "UPDATE+ACCESS", "ACCESS+UPDATE") // COMMAND uses this order
 		assert.Equal(t, keys, keysText(n.Spec.Keys), "keys of %s", l.name)

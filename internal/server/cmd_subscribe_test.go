@@ -48,13 +48,13 @@ func TestClientListAndInfoShowSubscriptions(t *testing.T) {
 }
 
 // TestNotifyKeyspaceEventsMatchesRedis checks that CONFIG parses and normalizes the flags of notify-keyspace-events
-// as Redis does.
+// as Redis does. Redis 7.0 drops n beside A; see testdata/fixes_8.12.script.
 func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
 	oracle.LookPath(t, "redis-server")
 	answers := map[string][]string{}
 	eachServer(t, func(t *testing.T, addr string) {
 		c := dial(t, addr)
-		for letters := range strings.FieldsSeq(`K E g $ l s h z x e t d m n A KEA KEAn Anm eK g$lshzxetd g$lshzxet KEg$lshzxetdmn q Kq mnK ""`) {
+		for letters := range strings.FieldsSeq(`K E g $ l s h z x e t d m n A KEA Am eK g$lshzxetd g$lshzxet KEg$lshzxetdm q Kq mnK ""`) {
 			set := c.ask("CONFIG SET notify-keyspace-events " + letters)
 			answers[t.Name()] = append(answers[t.Name()], letters+" "+set+" "+c.ask("CONFIG GET notify-keyspace-events"))
 		}

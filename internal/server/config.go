@@ -175,7 +175,7 @@ func (d *draft) chooseParams(pairs [][]byte) ([]*param, error) {
 			return nil, badParam(p.name, cmp.Or(p.readOnlyErr, "can't set immutable config"))
 		case !p.mutable(d):
 			return nil, badParam(p.name, embeddedErr)
-		case slices.Contains(chosen, p):
+		case slices.ContainsFunc(chosen, func(q *param) bool { return q.canonicalName() == p.canonicalName() }):
 			return nil, badParam(p.name, "duplicate parameter")
 		}
 		chosen = append(chosen, p)

@@ -204,8 +204,6 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case c.lostFork(err):
 		return c.router.readmit(cmd)
-	case engine.OnlyGrowth(err) && cmd.Needs.Has(runner.Writes) && !cmd.Needs.Has(runner.Grows):
-		return nil // queuing the command needs memory, but no disk space
 	case err == engine.ErrClosed && needs == 0:
 		return nil // the command concerns only the connection, or fails when it runs
 	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
@@ -245,19 +243,12 @@ func (c *conn) needsFreshData(cmd *command.Named) bool {
 }
 
 // needs returns the preconditions for starting cmd, such as permission to write or free memory. EXEC has the
-// preconditions of the queued commands. A command that MULTI is about to queue also needs free memory, because the
-// queue grows.
+// preconditions of the queued commands.
 func (c *conn) needs(cmd *command.Named) runner.Needs {
-	flags := cmd.Meta().Flags
-	switch {
-	case c.multi == nil:
-		return cmd.Needs
-	case flags.Has(command.RunsQueue):
+	if c.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue) {
 		return c.multi.flags.Needs() &^ runner.DeletesKeys
-	case !flags.Has(command.Immediate):
-		return cmd.Needs | runner.Grows
 	}
-	return cmd.Needs &^ runner.Grows
+	return cmd.Needs
 }
 
 // reject writes the error reply for a command that is not run. Inside MULTI it also aborts the transaction.

@@ -97,6 +97,16 @@ func TestConfigFileKeepsUsers(t *testing.T) {
 	require.ErrorContains(t, openEmpty(t, o).Err(), "user changed contradicts ACL.Users")
 }
 
+// TestConfigFileKeepsEventClasses follows Redis 8.12. Earlier versions drop n, o and c if A is present.
+func TestConfigFileKeepsEventClasses(t *testing.T) {
+	o := Options{ConfigFile: filepath.Join(t.TempDir(), "redis.conf")}
+	require.NoError(t, os.WriteFile(o.ConfigFile, nil, 0o600))
+	_, addr := start(t, o)
+	dial(t, addr).do("CONFIG SET notify-keyspace-events KAnoc\r\nCONFIG REWRITE", "+OK\r\n+OK\r\n")
+	_, addr = start(t, o)
+	dial(t, addr).do("CONFIG GET notify-keyspace-events", pair("notify-keyspace-events", "AnocK"))
+}
+
 func TestConfigFileOfAServerProcess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const text = `daemonize yes

@@ -37,14 +37,13 @@ func ParseClasses(text string) (c Classes, err error) {
 	return c, nil
 }
 
-// String returns c as a value of notify-keyspace-events. As in Redis, the letters a, n, o and c are omitted if
-// A is present.
+// String returns c as a value of notify-keyspace-events. As in Redis, the letter a is omitted if A is present.
 func (c Classes) String() string {
 	var b strings.Builder
 	from := 0
 	if c&(1<<numAll-1) == 1<<numAll-1 {
 		b.WriteByte('A')
-		from = strings.IndexByte(letters, 'K')
+		from = strings.IndexByte(letters, 'n')
 	}
 	for i := from; i < len(letters); i++ {
 		if c&(1<<i) != 0 {

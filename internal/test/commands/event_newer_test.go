@@ -23,7 +23,7 @@ func TestNewerNotificationsMatchRedis8(t *testing.T) {
 		HSET a|b<newline>c f v`
 	redis, ours := oracle.StartOther(t, "redis-8.8"), newSubject(t).addr
 	for classes, lines := range map[string]string{
-		"EAnoc": replacing, "Ko": replacing, "Ec": replacing,
+		"Eg$lshznoc": replacing, "Ko": replacing, "Ec": replacing,
 		"AKESTIV": fields, "hS": fields, "hT": fields, "hI": fields, "hV": fields, "gaSTIV": fields,
 	} {
 		require.Equal(t, notifications(t, redis, classes, lines), notifications(t, ours, classes, lines), classes)

@@ -12,7 +12,8 @@ import (
 )
 
 // deviationsFrom72 maps the name of a case to a pattern for its commands to which Reside replies differently from
-// Redis 7.2.11. The table of deviations in store/resp/README.md describes them for users.
+// Redis 7.2.11. The table of deviations in store/resp/README.md describes them for users. Bugs of 7.2 that Redis
+// has since fixed are not listed here: their cases are in the scripts whose names end in _8.12.
 var deviationsFrom72 = map[string]string{
 	// Reside reports version 7.2.6.
 	"the version that clients see": `^(INFO|HELLO)`,
