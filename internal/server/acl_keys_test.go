@@ -129,6 +129,7 @@ func FuzzKeyPermissions(f *testing.F) {
 		"LMPOP 1 list LEFT", "BLMPOP 1 1 list LEFT", "BZMPOP 1 1 geo MIN", "SINTERCARD 1 get LIMIT 1",
 		"MSETEX 1 get 1 EX 1", "SET get 1 IFEQ get", "DELEX get IFEQ 1", "BITFIELD get GET u8 0", "BITOP OR get by",
 		"COPY list get DB 0 REPLACE", "PFMERGE get by", "LCS get by", "JSON.MSET get $ 1", "JSON.MGET get $",
+		"GEORADIUS geo 0 0 1 m STORE get unknown STORE by",
 	}
 	words := strings.Fields(`secret:list secret:geo secret:stream secret:text secret:* list geo streams 0 1 2 > # m u8
 		store storedist by get limit alpha count block group noack claim weights aggregate set incrby ifeq nx db left`)

@@ -53,10 +53,13 @@ func (w *Walker) KeepKeys(n int) {
 	if w.mode != decoding || n >= len(w.Keys) {
 		return
 	}
-	w.Keys = w.Keys[:n]
-	if w.search != nil {
-		w.search.uses = w.search.uses[:n]
+	if s := w.search; s != nil {
+		if s.invalid {
+			return // the op's decoder has stopped at the error, so the op has the earlier keys
+		}
+		s.uses = s.uses[:n]
 	}
+	w.Keys = w.Keys[:n]
 }
 
 // skipError lets FindKeys continue with the next option after an error.
