@@ -254,10 +254,13 @@ func (c *conn) serve() error {
 		}
 		c.walker.Prehashed = c.prehashed(argv)
 		c.dispatching = true
-		if c.guest != nil {
-			c.guest.serve(argv)
-		} else {
+		switch {
+		case c.guest == nil:
 			c.dispatch(argv)
+		case c.guest.postponePublish(argv):
+			return errLater
+		default:
+			c.guest.serve(argv)
 		}
 		if c.postponed != nil {
 			return errMove

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // A Host intercepts the commands of one client, and either answers them itself or passes them to the server. Its
@@ -65,6 +66,22 @@ func (g *Guest) Start() {
 		return
 	}
 	g.conn.start()
+}
+
+// postponePublish reports whether argv is a PUBLISH that the event loop will run after its other ready connections. The
+// system may report two sockets in the wrong order, so one of those can have an earlier SUBSCRIBE.
+func (g *Guest) postponePublish(argv [][]byte) bool {
+	c := g.conn
+	if !c.sock.InLoop() || !bytes.EqualFold(argv[0], []byte("publish")) {
+		return false
+	}
+	c.counter.endBatch()
+	c.turnWanted = transport.Soon
+	c.postponed = func() {
+		c.turnWanted = transport.Idle
+		g.serve(argv)
+	}
+	return true
 }
 
 func (g *Guest) serve(argv [][]byte) {
