@@ -31,7 +31,7 @@ type Named struct {
 
 	Categories []string // ACL categories
 
-	parsers sync.Pool // of *keyParser
+	parsers *sync.Pool // of *keyParser
 }
 
 // Meta returns the command's metadata.
@@ -59,6 +59,7 @@ func NewTable(defs []Command) *Table {
 			Spec:       arg.Describe(cmd.NameLen(), cmd.NewCall().Walk),
 			cmd:        &cmd,
 			Categories: cmd.Categories(),
+			parsers:    new(sync.Pool),
 		}
 		n.Scope = cmp.Or(cmd.Scope, n.defaultScope())
 		t.list = append(t.list, n)
