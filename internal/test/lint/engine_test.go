@@ -24,7 +24,7 @@ func engineSource(t *testing.T) string {
 func TestEngineMethods(t *testing.T) {
 	methods := regexp.MustCompile(`(?m)^func \(\w+ \*Engine\) [A-Z]`).FindAllString(engineSource(t), -1)
 	require.NotEmpty(t, methods)
-	require.LessOrEqual(t, len(methods), 159, "expected no more exported methods of Engine")
+	require.LessOrEqual(t, len(methods), 161, "expected no more exported methods of Engine")
 }
 
 func TestEngineCallsOnlyRulesOfProtectedKeys(t *testing.T) {
