@@ -26,7 +26,7 @@ type Walker struct {
 	InScript  bool         // the commands are called by a Lua script
 
 	mode  mode
-	db    int
+	db    int32 // shares a word with mode, which keeps a client within its size class
 	argv  [][]byte
 	pos   int // index of the next argument
 	round int // pos at the start of this iteration of Options; -1 before the first
@@ -52,7 +52,7 @@ type Hashed struct {
 func (w *Walker) Decode(argv [][]byte, db int) {
 	w.mode = decoding
 	w.argv = argv
-	w.db = db
+	w.db = int32(db)
 	w.pos = 0
 	w.round = -1
 	w.err = nil
@@ -110,7 +110,7 @@ func (w *Walker) Late(err error) {
 }
 
 // DB returns the database that was passed to Decode.
-func (w *Walker) DB() int { return w.db }
+func (w *Walker) DB() int { return int(w.db) }
 
 // Rest returns the number of arguments that remain to be decoded.
 func (w *Walker) Rest() int { return len(w.argv) - w.pos }
@@ -189,12 +189,12 @@ func (w *Walker) addKey(k *engine.Key, b []byte, f KeyFlags) {
 	}
 	k.B = b
 	k.Hash = hash
-	k.DB = w.db
+	k.DB = w.DB()
 	w.Keys = append(w.Keys, engine.Key{})
 	last := &w.Keys[len(w.Keys)-1]
 	last.B = b
 	last.Hash = hash
-	last.DB = w.db
+	last.DB = w.DB()
 }
 
 // Keys2 declares two keys that COMMAND describes as one range, as in LCS.

@@ -56,7 +56,7 @@ func (m *Manager) restoreIfEmpty(ctx context.Context, opts Options) (dir dirStat
 		return dir, err
 	}
 
-	r := restorer{manager: m, opts: &opts}
+	r := restorer{manager: m, opts: opts}
 	defer r.discard()
 	if err := m.backup.writer.Restore(ctx, &r); err != nil {
 		return dir, &RestoreError{err}
@@ -89,7 +89,7 @@ func (m *Manager) connectBackup(ctx context.Context, dir dirState) error {
 // it as the directory's first snapshot. A crash therefore leaves the directory empty or complete.
 type restorer struct {
 	manager  *Manager
-	opts     *Options
+	opts     Options
 	temp     *engine.Engine
 	origin   Origin
 	replInfo effect.ReplInfo
