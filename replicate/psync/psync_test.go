@@ -211,7 +211,9 @@ func TestCopyOfEveryCommand(t *testing.T) {
 			c := follow(t, addr, psync.Options{})
 			c.wait(t)
 			for _, path := range paths {
-				if noContent.MatchString(path) || skippedScripts[name+" "+filepath.Base(path)] {
+				// After a RESTORE whose TTL overflows, an older server sends an invalid command.
+				triggersBugs := filepath.Base(path) == "fixes_8.12.script" && name != "redis-8.12"
+				if noContent.MatchString(path) || triggersBugs || skippedScripts[name+" "+filepath.Base(path)] {
 					continue
 				}
 				f, err := oracle.Parse(path)

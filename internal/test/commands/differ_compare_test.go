@@ -174,11 +174,19 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	if name := strings.ToLower(line[0]); (name == "xinfo" || name == "xgroup" || name == "pubsub") && oracle.Kind == '-' && strings.EqualFold(oracle.Text, subject.Text) {
 		return true // 7.0 echoes the subcommand in the client's case
 	}
+	if name := strings.ToLower(line[0]); (name == "bitcount" || name == "bitpos") && isArgumentError(subject) {
+		// 8.12 checks the arguments before it looks at the key, or finds the range empty.
+		return strings.HasPrefix(oracle.Text, "WRONGTYPE") || oracle.Text == "0" || oracle.Text == "-1" || isArgumentError(oracle)
+	}
 	if strings.ToLower(line[0]) != "object" || subject.Text != "listpack" {
 		return false
 	}
 	list := oracle.Text == "quicklist"        // 7.2 packs short lists
 	return list || oracle.Text == "hashtable" // and small sets
+}
+
+func isArgumentError(v oracle.Value) bool {
+	return v.Text == "ERR syntax error" || v.Text == "ERR value is not an integer or out of range"
 }
 
 // skipReason returns the reason why two servers may legitimately handle line differently, or "" if they must agree.
@@ -191,6 +199,8 @@ func skipReason(line []string) string {
 		return "the order of elements with equal sort weights is unspecified"
 	case name == "lpos" && slices.Contains(line, "-9223372036854775808"):
 		return "7.0 takes a rank that cannot be negated"
+	case name == "lrem" && len(line) > 2 && line[2] == "-9223372036854775808":
+		return "7.0 takes a count that cannot be negated"
 	case (name == "zrank" || name == "zrevrank") && len(line) > 3:
 		return "7.2 has WITHSCORE"
 	case strings.HasPrefix(name, "bitfield") && slices.ContainsFunc(line, overflows):

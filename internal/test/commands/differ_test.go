@@ -126,7 +126,7 @@ func (d *differ) step() {
 	for _, join := range createConsumers(line) {
 		d.same(join...)
 	}
-	if d.lines.chance(10) && len(line) > 1 { // 7.2 accepts a command without arguments
+	if d.lines.chance(10) && len(line) > 1 && !findsOtherKeys(line) { // 7.2 accepts a command without arguments
 		d.same(append([]string{"COMMAND", "GETKEYSANDFLAGS"}, line...)...)
 	}
 	d.same(line...)
@@ -157,6 +157,14 @@ func createConsumers(line []string) (lines [][]string) {
 		}
 	}
 	return lines
+}
+
+// findsOtherKeys reports whether Reside, which takes the keys from the parsed arguments, may report other keys or flags
+// for line than Redis 7.0, which searches for keywords. Redis 8.12 has fixed that for valid commands.
+func findsOtherKeys(line []string) bool {
+	name := strings.ToLower(line[0])
+	hasKeywords := name == "sort" || name == "bitfield" || strings.HasPrefix(name, "georadius") || strings.HasPrefix(name, "xread")
+	return hasKeywords || (name == "pfmerge" && len(line) == 2)
 }
 
 // dependsOnSkiplist reports whether Redis's reply to line depends on the random shape of a skiplist.

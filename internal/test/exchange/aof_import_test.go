@@ -227,3 +227,12 @@ func TestImportRejectedOnFollowerAndInTx(t *testing.T) {
 	})
 	require.ErrorIs(t, err, store.ErrInTx)
 }
+
+// TestImportAcceptsLowestCountOfLRem checks a command that older servers log, although a client may not send it.
+func TestImportAcceptsLowestCountOfLRem(t *testing.T) {
+	s := newStore(t)
+	text := aoftest.Command("RPUSH", "l", "a", "b", "a") + aoftest.Command("LREM", "l", "-9223372036854775808", "a")
+	_, err := importText(t, s, text, store.AOFOptions{})
+	require.NoError(t, err)
+	require.Regexp(t, `^0 "l" list at -1: \W*b\W*$`, storeContents(t, s))
+}
