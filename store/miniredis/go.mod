@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.27.0
 
-require github.com/residedb/reside v0.0.0-20270109190624-9ef3b1a2651a
+require github.com/residedb/reside v0.0.0-20270110021229-76331ea78230
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/redis/rueidis v1.0.80
-	github.com/residedb/reside v0.0.0-20270109190624-9ef3b1a2651a
+	github.com/residedb/reside v0.0.0-20270110021229-76331ea78230
 	github.com/stretchr/testify v1.12.1
 )
 
