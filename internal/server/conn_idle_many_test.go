@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -75,6 +76,9 @@ func startIdleClients(t testing.TB, addr string) (leave func()) {
 func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500 + 16*runtime.GOMAXPROCS(0)) // the server and the runtime also keep memory for each processor
+	if invariants.Enabled {
+		each += 200 // each call has a wrapper that verifies its keys
+	}
 	s, addr := start(t, Options{MaxClients: 2 * numIdleClients})
 	p := dial(t, addr)
 	p.do("PING", "+PONG\r\n")
