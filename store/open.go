@@ -113,7 +113,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 
 // openIn locks the directory fs and opens the store in it.
 func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
-	lock, err := lockDir(ctx, fs, opts.Durability.LockTimeout)
+	lock, err := lockFor(ctx, fs, &opts)
 	if err != nil {
 		return nil, err
 	}

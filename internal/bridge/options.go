@@ -17,6 +17,9 @@ type Options struct {
 	// FS is a directory that store.Open uses in place of the named one. Open then skips the checks that need a path. The
 	// default is nil.
 	FS vfs.FS
+	// Locked is called when store.Open has locked the directory, before it reads any data. Open then does not wait for
+	// the lock. The store calls unlocking just before it unlocks the directory. The default is nil.
+	Locked func() (unlocking func(), _ error)
 	// IgnoreRedisFiles lets store.Open create a store beside the data files of Redis, for a caller that has dealt with
 	// them. The default is false.
 	IgnoreRedisFiles bool

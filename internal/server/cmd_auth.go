@@ -94,6 +94,9 @@ func (c *conn) admitsAnonymous() bool {
 	return c.srv.users.Default().Rules().Open() && !c.srv.needsPassword(c.net.RemoteAddr())
 }
 
+// RequiresLogin reports whether local clients must authenticate.
+func (s *Server) RequiresLogin() bool { return !s.users.Default().Rules().Open() }
+
 // authenticated reports whether the client has authenticated or does not need to.
 func (c *conn) authenticated() bool {
 	return !c.mustAuthenticate() && (c.guest == nil || c.guest.authenticated())

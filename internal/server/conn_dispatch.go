@@ -204,7 +204,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case c.lostFork(err):
 		return c.router.readmit(cmd)
-	case err == engine.ErrClosed && needs == 0:
+	case err == engine.ErrClosed && needs == 0 && cmd.ID != c.srv.pingID:
 		return nil // the command concerns only the connection, or fails when it runs
 	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
 		return nil // likewise, and INFO still works, but PING fails so that sentinels notice

@@ -195,7 +195,8 @@ func (s *servers) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if s.embedded != nil {
 		return s.embedded.dial(ctx, addr)
 	}
-	return s.opts.Dial(ctx, "tcp", addr)
+	network, addr := splitNetwork(addr)
+	return s.opts.Dial(ctx, network, addr)
 }
 
 // pingInterval returns how long a connection may be silent before it is tested.
@@ -402,6 +403,9 @@ func (s socket) Write(b []byte) (int, error) {
 	s.conn.writes.Add(1)
 	n, err := s.Conn.Write(b)
 	if err != nil {
+		if n == 0 { // nothing was sent, as when a server hands its directory over
+			s.conn.writes.Add(^uint64(0))
+		}
 		s.conn.close(err)
 	} else if s.conn.active.Load() >= many {
 		runtime.Gosched()

@@ -25,6 +25,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -36,10 +37,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options configure a remote store. Only Addresses is required.
+// Options configure a remote store. Only Addresses or Dial is required.
 type Options struct {
 	// Addresses lists the host:port of a server, of some nodes of a cluster, or of sentinels. An address may also
-	// be a URL, such as "rediss://user:password@host/2", which sets further options: see [ParseURL].
+	// be a URL, such as "rediss://user:password@host/2", which sets further options: see [ParseURL]. A UNIX socket is
+	// "unix:path" or an absolute path.
 	Addresses []string
 	// Sentinel is the name under which sentinels monitor the primary. If it is set, Addresses lists the sentinels.
 	// The default is to use no sentinels.
@@ -72,7 +74,8 @@ type Options struct {
 	// Repeated records are summarized. No record has a key, a value or a password. The default is to send errors, and
 	// the warnings that call for action, to slog.Default, as for store.Options.Logger.
 	Logger *slog.Logger
-	// Dial opens a network connection, to which the store adds TLS. The default is a [net.Dialer] with TCP keep-alive.
+	// Dial opens a network connection, to which the store adds TLS. Addresses may be empty if Dial ignores the address,
+	// as those of package resp do. The default is a [net.Dialer] with TCP keep-alive.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Timeout is how long a server may be silent before its connection is closed, and how long Close waits for
@@ -158,11 +161,11 @@ func (o *Options) check() error {
 	}
 	for i, a := range o.Addresses {
 		switch {
-		case o.Dial != nil || isHostPort(a):
+		case o.Dial != nil || isHostPort(a) || isSocket(a):
 		case withDatabase.MatchString(a):
 			return fmt.Errorf("remote: Options.Addresses[%d] has an invalid port: write redis://%s to select a database", i, a)
 		default: // the text may contain a password
-			return fmt.Errorf("remote: Options.Addresses[%d] must be host:port with a valid port, or a redis:// URL", i)
+			return fmt.Errorf("remote: Options.Addresses[%d] must be host:port with a valid port, unix:path, or a redis:// URL", i)
 		}
 	}
 	return nil
@@ -177,6 +180,23 @@ func isHostPort(address string) bool {
 	}
 	port, err := net.LookupPort("tcp", service)
 	return err == nil && port > 0
+}
+
+// isSocket reports whether address is that of a UNIX socket.
+func isSocket(address string) bool {
+	network, _ := splitNetwork(address)
+	return network == "unix"
+}
+
+// splitNetwork returns the arguments of net.Dial for an address. "unix:6379" is a port of a host with that name.
+func splitNetwork(address string) (network, rest string) {
+	path, hasPrefix := strings.CutPrefix(address, "unix:")
+	isPort := strings.Trim(path, "0123456789") == ""
+	hasScheme := hasPrefix && !isPort
+	if hasScheme || filepath.IsAbs(address) {
+		return "unix", path
+	}
+	return "tcp", address
 }
 
 func (o Options) withDefaults() Options {

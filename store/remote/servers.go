@@ -79,6 +79,9 @@ type servers struct {
 
 // newServers returns a client whose handles use clock, or the system clock if it is nil.
 func newServers(o Options, clock clocks.Clock) *servers {
+	if o.Dial != nil && len(o.Addresses) == 0 {
+		o.Addresses = []string{"Options.Dial"} // for messages
+	}
 	o, bad := o.withURLs()
 	s := &servers{
 		opts: o.withDefaults(), confirming: make(chan struct{}, maxConfirming),

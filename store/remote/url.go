@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 // ParseURL returns the options that a URL describes:
 //
 //	redis://[[username]:password@]host[:port][/database][?parameters]
+//	unix://[[username]:password@]/path[?parameters]
 //
 // The scheme rediss selects TLS, verified with the system's roots; valkey and valkeys are synonyms. The default port
 // is 6379. The parameters are:
@@ -49,25 +51,33 @@ func (o Options) withURLs() (_ Options, err error) {
 // settings are applied. On error it returns the zero Options.
 func (o Options) withURL(i int) (Options, error) {
 	u, err := url.Parse(strings.TrimSpace(o.Addresses[i]))
-	if err != nil || u.Fragment != "" || strings.Contains(u.Path, "@") {
+	if err != nil || u.Fragment != "" || hasPasswordInPath(u) {
 		return Options{}, errors.New("remote: invalid URL; percent-encode special characters in the username and password")
 	}
+	address := net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
+	db := strings.Trim(u.Path, "/")
 	switch u.Scheme {
 	case "redis", "valkey":
+	case "unix":
+		if u.Host != "" || db == "" {
+			return Options{}, errors.New("remote: invalid URL: a socket's path must be absolute, as in unix:///run/redis.sock")
+		}
+		address = "unix:" + socketPath(u)
+		db = ""
 	case "rediss", "valkeys":
 		o.TLS = cmp.Or(o.TLS, &tls.Config{MinVersion: tls.VersionTLS12})
 	default:
-		return Options{}, errors.New("remote: invalid URL: it must begin with redis:// or rediss://")
+		return Options{}, errors.New("remote: invalid URL: it must begin with redis://, rediss:// or unix://")
 	}
 	o.Addresses = slices.Clone(o.Addresses)
-	o.Addresses[i] = net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
+	o.Addresses[i] = address
 	password, _ := u.User.Password()
 	query, err := url.ParseQuery(u.RawQuery)
 	passwordInQuery := strings.Contains(u.RawQuery, "@") && u.User == nil && !query.Has("sentinel_password")
 	if err != nil || passwordInQuery {
 		return Options{}, errors.New("remote: invalid URL; percent-encode special characters in the password and parameters")
 	}
-	if db := strings.Trim(u.Path, "/"); db != "" {
+	if db != "" {
 		query.Add("db", db)
 	}
 	err = cmp.Or(setOnce(&o.Username, u.User.Username(), "Username"), setOnce(&o.Password, password, "Password"))
@@ -80,6 +90,20 @@ func (o Options) withURL(i int) (Options, error) {
 		return Options{}, fmt.Errorf("remote: invalid URL: %w", err)
 	}
 	return o, nil
+}
+
+// hasPasswordInPath reports whether a slash in the password seems to have begun the path of u.
+func hasPasswordInPath(u *url.URL) bool {
+	isSocketPath := u.Scheme == "unix" && u.Host == ""
+	return strings.Contains(u.Path, "@") && !isSocketPath
+}
+
+// socketPath returns the path of a unix URL. On Windows, that of "unix:///C:/data" begins with the drive.
+func socketPath(u *url.URL) string {
+	if filepath.VolumeName(u.Path[1:]) != "" {
+		return u.Path[1:]
+	}
+	return u.Path
 }
 
 func (o *Options) setParameter(name, value string) error {
@@ -129,7 +153,7 @@ func redacted(addresses []string) []string {
 	for i, a := range addresses {
 		if o, err := ParseURL(a); err == nil {
 			scheme, _, _ := strings.Cut(a, "://")
-			addresses[i] = scheme + "://" + o.Addresses[0]
+			addresses[i] = scheme + "://" + strings.TrimPrefix(o.Addresses[0], scheme+":")
 		} else if isURL(a) || strings.Contains(a, "@") {
 			addresses[i] = "(hidden)"
 		}

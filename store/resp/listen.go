@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/residedb/reside/internal/base/neterr"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // SocketPerm is the file mode of a UNIX socket created by Listen. Only the user that the process runs as can
@@ -46,7 +47,7 @@ func ListenUnix(path string, perm fs.FileMode) (net.Listener, error) {
 			return nil, err
 		}
 	}
-	l, err := (&net.ListenConfig{Control: withPerm(perm)}).Listen(context.Background(), "unix", path)
+	l, err := (&net.ListenConfig{Control: transport.WithPerm(perm)}).Listen(context.Background(), "unix", path)
 	if err != nil {
 		return nil, err
 	}

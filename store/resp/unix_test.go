@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/wire/transport"
 	"github.com/residedb/reside/store"
 )
 
@@ -81,7 +82,7 @@ func TestUnixSocketPermissions(t *testing.T) {
 	path := filepath.Join(testenv.SocketDir(t), "s")
 	for _, perm := range []fs.FileMode{SocketPerm, 0o770, 0o777} {
 		if runtime.GOOS == "linux" {
-			l, err := (&net.ListenConfig{Control: withPerm(0o700)}).Listen(within(t, testTimeout), "unix", path)
+			l, err := (&net.ListenConfig{Control: transport.WithPerm(0o700)}).Listen(within(t, testTimeout), "unix", path)
 			require.NoError(t, err)
 			require.Equal(t, fs.FileMode(0o700), permissions(t, path),
 				"the socket must be created with its final permissions")

@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/handles"
+	"github.com/residedb/reside/internal/owner"
 	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 	"github.com/residedb/reside/persist"
@@ -61,11 +62,18 @@ func isServer(place string) bool {
 	return hasPort || strings.Contains(place, "://") || strings.HasPrefix(place, "unix:")
 }
 
-// write calls use with the store of a server or of a directory that is not in use. If mayCreate is set, the directory
-// may be empty.
+// write calls use with the store of a server, of a shared directory's owner, or of a directory that is not in use. If
+// mayCreate is set, the directory may be empty.
 func (o *Options) write(ctx context.Context, place string, mayCreate bool, use func(source) error) error {
 	if isServer(place) {
 		return o.onServer(place, use)
+	}
+
+	// Asking the owner first leaves the lock to the next one during a handover.
+	if owner.IsShared(place) {
+		if err := o.onOwner(ctx, place, use); !errors.Is(err, owner.ErrAbsent) {
+			return err
+		}
 	}
 	s, err := o.openDir(ctx, place, mayCreate)
 	if err != nil {
@@ -107,8 +115,8 @@ func (o *Options) openDir(ctx context.Context, dir string, mayCreate bool) (*sto
 		return store.OpenContext(ctx, dir, store.Options{Databases: databases, Durability: d, Logger: asynclog.PanicsOnly})
 	})
 	if errors.Is(err, persist.ErrLocked) {
-		return nil, fmt.Errorf("%s is in use; stop its program, or change the record through its server or its "+
-			"debug page", dir)
+		return nil, fmt.Errorf("%s is in use, and its program has not opened it with resp.Open; stop that program, or "+
+			"change the record through its server or its debug page", dir)
 	}
 	return s, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/owner"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/client"
@@ -37,6 +38,30 @@ func (o *Options) onServer(address string, use func(source) error) error {
 	if err != nil {
 		return console.UsageError(err.Error())
 	}
+	return o.onAddress(a, map[string]*client.Conn{}, use)
+}
+
+// onOwner calls use with a store for the process that serves the shared directory dir. It returns owner.ErrAbsent if
+// there is none.
+func (o *Options) onOwner(ctx context.Context, dir string, use func(source) error) error {
+	nc, err := owner.Dial(ctx, dir)
+	if err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	a := client.Address{Network: "unix", Host: dir, Password: o.Server.Password, DB: o.DB}
+	c, err := a.Login(ctx, nc, o.Server.Timeout)
+	if err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	defer func() { _ = c.Close() }()
+	if err := selectDB(ctx, c, a.DB); err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	return o.onAddress(a, map[string]*client.Conn{dir: c}, use)
+}
+
+// onAddress calls use with a store for the server at a. conns has the connections that are already open, by host.
+func (o *Options) onAddress(a client.Address, conns map[string]*client.Conn, use func(source) error) error {
 	if o.Server.TLS != nil && !a.TLS {
 		return console.UsageError("--cacert, --cert and --key require a rediss:// address")
 	}
@@ -47,7 +72,7 @@ func (o *Options) onServer(address string, use func(source) error) error {
 	a.DB = max(a.DB, o.DB)
 	o.DB = a.DB
 
-	remote := &server{address: a, options: o.Server, conns: map[string]*client.Conn{}}
+	remote := &server{address: a, options: o.Server, conns: conns}
 	nearCache := engine.New(engine.Options{Stripes: 1, Databases: a.DB + 1})
 	s := store.New(bridge.WithRemote(store.Options{}, command.Target{Engine: nearCache, DB: a.DB, Remote: remote}))
 	defer func() { _ = s.Close() }()
@@ -71,10 +96,16 @@ func (s *server) conn(ctx context.Context) (*client.Conn, error) {
 		return nil, err
 	}
 	s.conns[s.address.Host] = c
-	if s.address.DB != 0 {
-		_, err = c.Do(ctx, "SELECT", s.address.DB)
+	return c, selectDB(ctx, c, s.address.DB)
+}
+
+// selectDB selects a database on a new connection.
+func selectDB(ctx context.Context, c *client.Conn, db int) error {
+	if db == 0 {
+		return nil
 	}
-	return c, err
+	_, err := c.Do(ctx, "SELECT", db)
+	return err
 }
 
 // send runs a command. An error reply is not an error.

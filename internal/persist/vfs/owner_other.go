@@ -9,3 +9,6 @@ import "os"
 func copyPermissions(dir dirHandle, file, replaced string) {}
 func inheritAccess(dirHandle, *os.File)                    {}
 func inheritDirAccess(string)                              {}
+
+// RestrictSocket does nothing on this platform.
+func RestrictSocket(string) error { return nil }

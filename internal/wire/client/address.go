@@ -70,6 +70,11 @@ func (a Address) Dial(ctx context.Context, secure *tls.Config, timeout time.Dura
 	if err != nil {
 		return nil, err
 	}
+	return a.Login(ctx, nc, timeout)
+}
+
+// Login authenticates on nc, a new connection to the server. It closes nc after an error.
+func (a Address) Login(ctx context.Context, nc net.Conn, timeout time.Duration) (*Conn, error) {
 	c := New(nc, timeout)
 	if err := a.authenticate(ctx, c); err != nil {
 		_ = c.Close()

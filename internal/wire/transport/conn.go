@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/residedb/reside/internal/base/invariants"
@@ -61,6 +62,16 @@ func (c *Conn) Reject(message string) {
 	_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 	_, _ = c.Conn.Write([]byte(message))
 	_ = c.Close()
+}
+
+// RefuseInput makes the client's later writes fail, while what it has written can still be read, followed by io.EOF. It
+// reports whether that is possible, which is so only for a UNIX socket on Linux. Other systems discard unread input.
+func (c *Conn) RefuseInput() bool {
+	socket, ok := c.Conn.(interface{ CloseRead() error })
+	if !ok || runtime.GOOS != "linux" || c.LocalAddr().Network() != "unix" {
+		return false
+	}
+	return socket.CloseRead() == nil
 }
 
 // Serve starts handling the connection with the callback serve. If no event loop polls the connection (see

@@ -252,6 +252,16 @@ func (s *socket) Close() error {
 	return err
 }
 
+// CloseRead shuts down the reading side of the socket.
+func (s *socket) CloseRead() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fd < 0 {
+		return net.ErrClosed
+	}
+	return syscall.Shutdown(s.fd, syscall.SHUT_RD)
+}
+
 // wakeAll wakes blocked reads and writes, and serves the socket in a new goroutine if it is idle. s.mu must be
 // held.
 func (s *socket) wakeAll() {

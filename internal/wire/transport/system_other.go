@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"io/fs"
 	"math"
 	"net"
 	"syscall"
@@ -18,3 +19,6 @@ func endListening(net.Listener) {}
 
 // openFiles returns the process's limit on open files, which is unlimited on this system.
 func openFiles() int64 { return math.MaxInt64 }
+
+// WithPerm returns nil: on this system, permissions are set on the socket file after it is created.
+func WithPerm(fs.FileMode) func(network, address string, c syscall.RawConn) error { return nil }

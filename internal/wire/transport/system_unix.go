@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"io/fs"
 	"math"
 	"net"
 	"syscall"
@@ -56,4 +57,13 @@ func openFiles() int64 {
 		return math.MaxInt64
 	}
 	return int64(limit.Cur)
+}
+
+// WithPerm returns a net.ListenConfig.Control function that sets a socket's permissions before it is bound. On
+// Linux the socket file is then created with perm, so there is no window in which other users could connect. Other
+// systems reject the call, and the caller must chmod the file afterwards.
+func WithPerm(perm fs.FileMode) func(network, address string, c syscall.RawConn) error {
+	return func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), uint32(perm.Perm())) })
+	}
 }
