@@ -14,10 +14,10 @@ import (
 // and Log, such as ones that write to a blob store.
 func Example() {
 	ctx := context.Background()
-	o := store.Options{Durability: store.Durability{
+	o := store.Options{
 		Snapshots: new(persist.MemorySnapshots),
 		Log:       new(persist.MemoryLog),
-	}}
+	}
 
 	s, err := store.OpenBackend(ctx, o)
 	if err != nil {

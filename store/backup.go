@@ -76,7 +76,7 @@ func (d *Durability) backupOptions() backup.Options {
 // exist. It starts an upload at once, which concurrent callers share, and replaces a missing snapshot. O(1) requests.
 // While the bucket is unreachable it waits until ctx is done, and its error then includes the cause.
 //
-// It returns ErrNoBackend if the store has no Durability.Backup, and ErrBackupConflict if another store has taken the
+// It returns ErrNoBackend if the store has no Options.Backup, and ErrBackupConflict if another store has taken the
 // backup over.
 func (s *Store) SyncBackup(ctx context.Context) error {
 	if err := runner.Check(ctx, s.eng); err != nil {
@@ -93,7 +93,8 @@ const maxBackupDatabases = 1 << 14
 
 // OpenBackup returns an in-memory store with the contents that the continuous backup in b had at p. The zero Point
 // selects the newest contents. OpenBackup only reads b, so the store that writes it may be running. The default of
-// o.Databases is that store's, and o.Durability must be zero. O(size of one snapshot and the log after it).
+// o.Databases is that store's, and o must not set a field of [Durability].
+// O(size of one snapshot and the log after it).
 //
 // Keys that have expired by o.Clock are missing, so set that to read the keys of a past moment with a TTL.
 //

@@ -9,7 +9,9 @@ import (
 )
 
 // Durability configures the persistence of a store. The zero value uses an append log that is synced every second
-// and is rewritten when it has grown.
+// and is rewritten when it has grown. [Options] embeds it, so its fields can be set in the same literal:
+//
+//	s, err := store.Open(dir, store.Options{MaxMemory: 1 << 30, Sync: store.SyncAlways})
 type Durability struct {
 	// Sync controls when the append log is synced to disk (Redis: appendfsync). The default is SyncEverySecond.
 	Sync Sync

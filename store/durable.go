@@ -35,7 +35,7 @@ func (s *Store) manager() *durable.Manager { return bridge.Persistence(s) }
 // Save takes a snapshot and returns when it is on disk. Writes continue meanwhile. It returns ErrSaving if another
 // snapshot is in progress. O(keys).
 //
-// If a custom Durability.Snapshots backend stalls, Save gives up as Backup does. Later calls return ErrSaving until
+// If a custom Options.Snapshots backend stalls, Save gives up as Backup does. Later calls return ErrSaving until
 // the stalled call to the backend has returned.
 //
 // Redis: SAVE
@@ -71,7 +71,7 @@ func (s *Store) RewriteLog() error {
 	return s.manager().Rewrite()
 }
 
-// WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. Inside
+// WithSync returns a context that makes a write wait until it is synced to disk, regardless of Options.Sync. Inside
 // a transaction, it makes the commit wait. If a persistent store has no append log, the write fails with ErrNoBackend and
 // has no effect. A remote store waits with WAITAOF, and fails likewise if the server cannot. On a store in memory,
 // WithSync has no effect.

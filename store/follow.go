@@ -33,7 +33,7 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 // Follower returns the receiving end of replication for a store created with Options.Follower. It accepts one
 // stream at a time: a new stream supersedes the current one. Each transaction of the primary is applied atomically.
 // A persistent store logs the transactions at the primary's positions, and Append returns when they are as durable
-// as Durability.Sync requires.
+// as Options.Sync requires.
 func (s *Store) Follower() replicate.Follower { return bridge.Replication(s).Sink.Follower() }
 
 // Promote turns a follower into a primary that accepts writes. The store keeps its data and its position (the

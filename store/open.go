@@ -25,12 +25,12 @@ import (
 //
 // If the log ends in the middle of a transaction, as it may after a power failure, Open truncates it there, and
 // Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
-// offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
-// persist.ErrLocked, after waiting for Durability.LockTimeout. [OpenReadOnly] needs no lock. On a full disk Open
-// succeeds, and writes fail with ErrDisk until there is room. With Durability.Backup, Open first restores a directory
+// offset, unless Options.Repair is set. Only one store at a time can use a directory; for another, Open returns
+// persist.ErrLocked, after waiting for Options.LockTimeout. [OpenReadOnly] needs no lock. On a full disk Open
+// succeeds, and writes fail with ErrDisk until there is room. With Options.Backup, Open first restores a directory
 // that has no data; see [Backup].
 //
-// Open does not create a store beside an RDB file or an AOF of Redis, unless Durability.ImportFrom is set. The error
+// Open does not create a store beside an RDB file or an AOF of Redis, unless Options.ImportFrom is set. The error
 // matches fs.ErrExist.
 //
 // The name dir is a plain path. If no such directory exists and the name looks like something else, such as ":memory:",
@@ -50,8 +50,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, ok := o.Durability.Backup.To.(interface{ Root() string }); ok && b.Root() == dir {
-		return nil, fmt.Errorf("%w: Durability.Backup.To is the store's own directory", ErrOptions)
+	if b, ok := o.Backup.To.(interface{ Root() string }); ok && b.Root() == dir {
+		return nil, fmt.Errorf("%w: Options.Backup.To is the store's own directory", ErrOptions)
 	}
 	if err := checkBeforeCreate(dir, &o); err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
@@ -60,7 +60,7 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot create the store's directory %q: %w", dir, err)
 	}
-	if src := o.Durability.ImportFrom; src.isSet() {
+	if src := o.ImportFrom; src.isSet() {
 		bridge.OptionsOf(&o).CheckImports = func(imports engine.Imports) (engine.Imports, error) {
 			imports, err := src.importer.checkImported(ctx, imports, dir, src.pathIn(dir))
 			return imports, src.explain(err)
@@ -68,10 +68,10 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s, err := openIn(ctx, fs, o)
 	if err != nil {
-		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, withRemedy(err, o.Durability.LockTimeout))
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, withRemedy(err, o.LockTimeout))
 	}
 	s.manager().Dir = dir
-	s.manager().NoMappedTail = o.Durability.NoMappedTail
+	s.manager().NoMappedTail = o.NoMappedTail
 	err = closeOnPanic(func() { _ = s.Close() }, func() error { return s.takeOverRedisFiles(ctx, dir, &o) })
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, errors.Join(err, s.Close()))
@@ -86,11 +86,11 @@ func withRemedy(err error, lockTimeout time.Duration) error {
 		errors.Is(err, ErrBackupConflict):
 		return err // these have their own remedies
 	case errors.Is(err, persist.ErrCorrupt):
-		return fmt.Errorf(`%w; restore a backup, or repair a corrupt log with Durability.Repair or "reside fix"`, err)
+		return fmt.Errorf(`%w; restore a backup, or repair a corrupt log with Options.Repair or "reside fix"`, err)
 	case errors.Is(err, persist.ErrLocked) && lockTimeout > 0:
-		return fmt.Errorf("%w; waited %v, so stop that one or raise Durability.LockTimeout", err, lockTimeout)
+		return fmt.Errorf("%w; waited %v, so stop that one or raise Options.LockTimeout", err, lockTimeout)
 	case errors.Is(err, persist.ErrLocked):
-		return fmt.Errorf("%w; stop that one, wait for it with Durability.LockTimeout, read a copy with OpenReadOnly, "+
+		return fmt.Errorf("%w; stop that one, wait for it with Options.LockTimeout, read a copy with OpenReadOnly, "+
 			"or see store/DEPLOYMENT.md for ways to share data between processes", err)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w; the process's user must be able to write the directory and read its files", err)
@@ -98,7 +98,7 @@ func withRemedy(err error, lockTimeout time.Duration) error {
 	return err
 }
 
-// OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
+// OpenBackend opens a store that is persisted in the custom backends Options.Snapshots and Options.Log
 // instead of in files. It returns ErrOptions if both are nil, or if an option for files is set, such as KeepSnapshots.
 func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if err := o.checkForBackend(); err != nil {
@@ -151,7 +151,7 @@ func openIn(ctx context.Context, fs vfs.FS, opts Options) (*Store, error) {
 }
 
 // closeOnPanic calls step, and closeAll too if step panics. Opening a store runs user code, such as the context and
-// Durability.Progress, and a caller that recovers has no store through which to unlock the directory.
+// Options.Progress, and a caller that recovers has no store through which to unlock the directory.
 func closeOnPanic(closeAll func(), step func() error) error {
 	returned := false
 	defer func() {

@@ -36,7 +36,7 @@ func resolveDir(dir string) (string, error) {
 func rejectForeignDir(dir string) error {
 	if dirview.IsBucket(dir) {
 		return errors.New("the directory holds a continuous backup; to restore it, open an empty directory with " +
-			"Durability.Backup.To, or use OpenBackup")
+			"Options.Backup.To, or use OpenBackup")
 	}
 	return vfs.RejectNodeDir(dir)
 }

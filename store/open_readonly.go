@@ -27,13 +27,13 @@ import (
 //
 // The Options of the store's writer may be passed as they are. Those that govern writes, such as the memory limit and
 // Durability, hold trivially, because the copy accepts none. It never repairs a log or restores a backup: it fails
-// instead. It returns ErrOptions if Durability has custom backends.
+// instead. It returns ErrOptions if o has custom backends.
 //
 // If dir does not exist, or has neither a snapshot nor a log, the error matches fs.ErrNotExist. Corruption and invalid
 // names are reported as by [Open].
 func OpenReadOnly(ctx context.Context, dir string, o Options) (*Store, error) {
-	if o.Durability.Snapshots != nil || o.Durability.Log != nil {
-		return nil, fmt.Errorf("%w: OpenReadOnly reads only files, not Durability.Snapshots or Durability.Log", ErrOptions)
+	if o.Snapshots != nil || o.Log != nil {
+		return nil, fmt.Errorf("%w: OpenReadOnly reads only files, not Options.Snapshots or Options.Log", ErrOptions)
 	}
 	if err := o.check(); err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func loadCopy(ctx context.Context, dir string, o Options) (s *Store, retry bool,
 	origin, recovered, err := durable.Load(ctx, e, durable.Options{
 		Snapshots: snapdir.New(files.Dir(), snapdir.Options{}),
 		Log:       log,
-		Progress:  managerProgress(o.Durability.Progress),
+		Progress:  managerProgress(o.Progress),
 	})
 	if err == nil && e.IsNew() && len(filetype.RedisFiles(dir)) > 0 {
 		err = fmt.Errorf("the store has never been written, and has not imported Redis's files beside it: %w", fs.ErrNotExist)

@@ -24,7 +24,7 @@ import (
 // This file imports the data files of a Redis server into a new store, and keeps a store from starting beside files
 // that it has not imported.
 
-// An ImportSource names the data that [Open] imports into a new store; see Durability.ImportFrom. The zero value names
+// An ImportSource names the data that [Open] imports into a new store; see Options.ImportFrom. The zero value names
 // none. Sources can be compared with ==.
 type ImportSource struct {
 	path string
@@ -51,7 +51,7 @@ func (src ImportSource) isSet() bool { return src.importer != nil }
 
 // usesRedisFiles reports whether Open must look for Redis's files. A custom backend may use them itself.
 func (o *Options) usesRedisFiles() bool {
-	return o.Durability.Snapshots == nil && !bridge.OptionsOf(o).IgnoreRedisFiles
+	return o.Snapshots == nil && !bridge.OptionsOf(o).IgnoreRedisFiles
 }
 
 // checkBeforeCreate returns the error that takeOverRedisFiles would return without reading a file, so that Open can
@@ -71,7 +71,7 @@ func checkBeforeCreate(dir string, o *Options) error {
 	return d.ImportFrom.explain(err)
 }
 
-// takeOverRedisFiles imports Durability.ImportFrom into a store that has never been written. Without that option, it
+// takeOverRedisFiles imports Options.ImportFrom into a store that has never been written. Without that option, it
 // returns an error if dir has Redis's files.
 //
 // The test is not whether Open has created the store, because a crash may have interrupted an earlier import.
@@ -85,7 +85,7 @@ func (s *Store) takeOverRedisFiles(ctx context.Context, dir string, o *Options) 
 	case !s.eng.IsNew():
 		// The data may have been removed on purpose, but a mistyped path would hide newer data.
 		if _, err := os.Lstat(d.ImportFrom.pathIn(dir)); err != nil {
-			s.eng.Log().Emit("import", slog.LevelWarn, "Durability.ImportFrom does not exist, so the store has only the "+
+			s.eng.Log().Emit("import", slog.LevelWarn, "Options.ImportFrom does not exist, so the store has only the "+
 				"data of its earlier import", "file", d.ImportFrom.pathIn(dir), "remedy", "correct the path, or remove the option")
 		}
 		return nil
@@ -114,7 +114,7 @@ func (src ImportSource) explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot import Durability.ImportFrom %q: %w", src.path, err)
+	return fmt.Errorf("cannot import Options.ImportFrom %q: %w", src.path, err)
 }
 
 type redisImporter struct{}
@@ -206,5 +206,5 @@ func rejectRedisFiles(dir string, o *Options) error {
 		choice = `store.RedisData(name), with the one that Redis would load, which with "appendonly yes" is the AOF`
 	}
 	return fmt.Errorf("%w: a new store would start empty beside Redis's data in %s; to import it once, set "+
-		"Durability.ImportFrom to %s; to start empty, use another directory", os.ErrExist, strings.Join(names, ", "), choice)
+		"Options.ImportFrom to %s; to start empty, use another directory", os.ErrExist, strings.Join(names, ", "), choice)
 }

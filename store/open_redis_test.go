@@ -53,7 +53,7 @@ func TestOpenImportsRedisFilesOnce(t *testing.T) {
 		dir := dirWith(t, files)
 		_, err := store.Open(dir, store.Options{})
 		require.ErrorIs(t, err, fs.ErrExist, name)
-		require.ErrorContains(t, err, `set Durability.ImportFrom to store.RedisData("`+name+`")`)
+		require.ErrorContains(t, err, `set Options.ImportFrom to store.RedisData("`+name+`")`)
 		require.NoFileExists(t, filepath.Join(dir, "LOCK"))
 
 		d := store.Durability{ImportFrom: store.RedisData(name)}

@@ -34,9 +34,12 @@ func (o *Options) check() error {
 
 // checkInMemory is like check for the function with the given name, whose store has no persistence.
 func (o *Options) checkInMemory(function string) error {
-	if !reflect.ValueOf(&o.Durability).Elem().IsZero() {
-		return errOptions(function + " returns a store in memory, which would persist nothing; " +
-			"remove Options.Durability, or use store.Open")
+	d := reflect.ValueOf(&o.Durability).Elem()
+	for i := range d.NumField() {
+		if !d.Field(i).IsZero() {
+			return errOptions(function + " returns a store in memory, to which no Durability option applies; " +
+				"remove Options." + d.Type().Field(i).Name + ", or use store.Open")
+		}
 	}
 	return o.check()
 }
@@ -47,9 +50,9 @@ func (o *Options) checkForDir() error {
 	hasCustomBackend := d.Snapshots != nil || d.Log != nil
 	switch {
 	case d.ImportFrom.isSet() && o.Follower:
-		return errOptions("Durability.ImportFrom cannot be used with Follower, whose data comes from its primary")
+		return errOptions("Options.ImportFrom cannot be used with Follower, whose data comes from its primary")
 	case d.ImportFrom.isSet() && hasCustomBackend:
-		return errOptions("Durability.ImportFrom needs the files of a directory; with custom backends, use Store.Import")
+		return errOptions("Options.ImportFrom needs the files of a directory; with custom backends, use Store.Import")
 	}
 	if err := d.check(); err != nil {
 		return err
@@ -62,16 +65,16 @@ func (o *Options) checkForBackend() error {
 	d := &o.Durability
 	switch {
 	case d.Snapshots == nil && d.Log == nil:
-		return errOptions("OpenBackend needs Durability.Snapshots or Durability.Log")
+		return errOptions("OpenBackend needs Options.Snapshots or Options.Log")
 	case d.Snapshots == nil && d.NoLog:
-		return errOptions("with Durability.NoLog and without Snapshots, the store would persist nothing")
+		return errOptions("with Options.NoLog and without Snapshots, the store would persist nothing")
 	case d.Snapshots == nil && len(d.Save) > 0:
-		return errOptions("Durability.Save needs Durability.Snapshots")
+		return errOptions("Options.Save needs Options.Snapshots")
 	case d.Log == nil && d.Sync == SyncAlways:
-		return errOptions("SyncAlways needs Durability.Log")
+		return errOptions("SyncAlways needs Options.Log")
 	case d.LockTimeout != 0, d.KeepSnapshots != 0, d.Repair, d.NoMappedTail:
 		return errOptions("OpenBackend uses no directory, so remove LockTimeout, KeepSnapshots, Repair and NoMappedTail " +
-			"from Durability, and configure the backends instead")
+			"from Options, and configure the backends instead")
 	}
 	return o.checkForDir()
 }
@@ -81,21 +84,21 @@ func (d *Durability) check() error {
 	isNegative := func(r SaveRule) bool { return r.After < 0 || r.Changes < 0 }
 	switch {
 	case d.Sync > SyncNever:
-		return errOptions("Durability.Sync is not one of the Sync constants")
+		return errOptions("Options.Sync is not one of the Sync constants")
 	case d.LockTimeout < 0:
-		return errOptions("Durability.LockTimeout is negative")
+		return errOptions("Options.LockTimeout is negative")
 	case d.GrowthBytes < 0:
-		return errOptions("Durability.GrowthBytes is negative; a negative GrowthPercent disables rewrites")
+		return errOptions("Options.GrowthBytes is negative; a negative GrowthPercent disables rewrites")
 	case d.KeepSnapshots < 0:
-		return errOptions("Durability.KeepSnapshots is negative")
+		return errOptions("Options.KeepSnapshots is negative")
 	case slices.ContainsFunc(d.Save, isNegative):
-		return errOptions("Durability.Save has a rule with a negative After or Changes")
+		return errOptions("Options.Save has a rule with a negative After or Changes")
 	case d.NoLog && d.Sync == SyncAlways:
-		return errOptions("SyncAlways needs the append log; remove Durability.NoLog")
+		return errOptions("SyncAlways needs the append log; remove Options.NoLog")
 	case d.Snapshots != nil && d.KeepSnapshots != 0:
-		return errOptions("Durability.KeepSnapshots does not apply to custom Snapshots; configure that backend instead")
+		return errOptions("Options.KeepSnapshots does not apply to custom Snapshots; configure that backend instead")
 	case d.Log != nil && (d.Repair || d.NoMappedTail):
-		return errOptions("Durability.Repair and NoMappedTail do not apply to a custom Log; configure that backend instead")
+		return errOptions("Options.Repair and NoMappedTail do not apply to a custom Log; configure that backend instead")
 	}
 	return d.checkBackup()
 }
@@ -104,13 +107,13 @@ func (d *Durability) check() error {
 func (d *Durability) checkBackup() error {
 	switch b := d.Backup; {
 	case b.Interval < 0 || b.Retention < 0:
-		return errOptions("Durability.Backup has a negative Interval or Retention")
+		return errOptions("Options.Backup has a negative Interval or Retention")
 	case b.To == nil && b != Backup{}:
-		return errOptions("Durability.Backup has no bucket, so nothing would be backed up; set To, or remove its other fields")
+		return errOptions("Options.Backup has no bucket, so nothing would be backed up; set To, or remove its other fields")
 	case b.To != nil && d.NoLog:
-		return errOptions("Durability.Backup needs the append log, which NoLog disables")
+		return errOptions("Options.Backup needs the append log, which NoLog disables")
 	case b.To != nil && (d.Snapshots != nil || d.Log != nil):
-		return errOptions("Durability.Backup needs the files of a directory, not custom backends")
+		return errOptions("Options.Backup needs the files of a directory, not custom backends")
 	}
 	return nil
 }

@@ -2,8 +2,10 @@ package store_test
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -119,4 +121,24 @@ func TestWithSyncSyncsOrFails(t *testing.T) {
 	require.EqualValues(t, 1, unlogged.Position())
 	_, _, err := types.NewString[string](unlogged, "k").Get(store.WithSync(t.Context()))
 	require.NoError(t, err)
+}
+
+func TestOptionsEmbedDurability(t *testing.T) {
+	short := store.Options{MaxMemory: 1, Sync: store.SyncAlways, Backup: store.Backup{TakeOver: true}}
+
+	var decoded store.Options
+	nested := `{"MaxMemory": 1, "durability": {"Sync": "always", "Backup": {"TakeOver": true}}}`
+	require.NoError(t, json.Unmarshal([]byte(nested), &decoded))
+	require.Equal(t, short, decoded)
+
+	s := store.New(short)
+	require.ErrorContains(t, types.NewCounter(s, "n").Set(t.Context(), 1), "remove Options.Sync")
+	require.NoError(t, s.Close())
+
+	// A promoted method, such as String or UnmarshalJSON, would print or decode only a part of the options.
+	require.Zero(t, reflect.TypeFor[*store.Durability]().NumMethod())
+	for field := range reflect.TypeFor[store.Durability]().Fields() {
+		promoted, _ := reflect.TypeFor[store.Options]().FieldByName(field.Name)
+		require.Len(t, promoted.Index, 2, "no field of Options hides Durability.%s", field.Name)
+	}
 }

@@ -31,11 +31,11 @@ type Point struct {
 
 // OpenPast performs point-in-time recovery: it returns an in-memory store with the contents that a store had at p.
 // It loads backup, which must be older than p, and replays the append log after it. backup is nil for a store that
-// started empty. o.Durability must be zero. O(size of the backup and the log).
+// started empty. o must not set a field of [Durability]. O(size of the backup and the log).
 //
 // The logs are the directories that hold the log's segments: the store's directory, an archive of older segments,
 // or both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them. A store's directory
-// has the log only since the last rewrite; to reach further back, set Durability.Backup and use [OpenBackup].
+// has the log only since the last rewrite; to reach further back, set Options.Backup and use [OpenBackup].
 //
 // OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
 // To continue from the recovered state, call Backup on the result and Restore that in a persistent store.

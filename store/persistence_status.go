@@ -56,7 +56,7 @@ type PersistenceStatus struct {
 
 	// Backup is the state of the continuous backup. Its fields are:
 	//
-	//	On       bool          // Durability.Backup is set
+	//	On       bool          // Options.Backup is set
 	//	Position int64         // position of the last transaction in the bucket
 	//	Lag      time.Duration // age of the oldest write that the bucket may lack; 0 if it has all
 	//	Err      error         // why the last upload or deletion failed, or nil; only ErrBackupConflict is not retried

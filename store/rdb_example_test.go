@@ -26,7 +26,7 @@ func ExampleOpenBackend_rdb() {
 	if err != nil {
 		log.Panic(err)
 	}
-	s, err := store.OpenBackend(ctx, store.Options{Durability: store.Durability{Snapshots: snapshots}})
+	s, err := store.OpenBackend(ctx, store.Options{Snapshots: snapshots})
 	if err != nil {
 		log.Panic(err)
 	}

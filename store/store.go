@@ -67,8 +67,9 @@ type Options struct {
 	// Backlog limits the records that the store retains in memory while it has followers. The defaults are
 	// described at replicate.Backlog.
 	Backlog replicate.Backlog
-	// Durability configures persistence for a store opened with Open or OpenBackend. For New, it must be zero.
-	Durability Durability
+	// Durability has the options of a store opened with Open or OpenBackend. Set its fields directly, as in
+	// Options{Sync: SyncAlways}. For New, they must be zero. In a configuration file, they are nested under this name.
+	Durability `json:"Durability" toml:"Durability" yaml:"durability"`
 	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
 	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler
 	// is called from a goroutine that holds no lock, so it may use the store. Open and Close wait for it, for at
@@ -156,7 +157,7 @@ func newStore(e *engine.Engine, b replicate.Backlog) *Store {
 
 // New returns an empty store without persistence. Use [Open] for a persistent one. New starts no goroutine.
 //
-// If o is invalid, or has Durability, every call of the store fails with ErrOptions.
+// If o is invalid, or sets a field of [Durability], every call of the store fails with ErrOptions.
 func New(o Options) *Store {
 	if remote := bridge.OptionsOf(&o).Remote; remote != nil {
 		return newRemote(remote)
@@ -185,11 +186,11 @@ func newInvalid(o Options, err error) *Store {
 // If Close returns nil for a persistent store, all writes are on disk: in the append log, or in a final snapshot if
 // the store has save rules. Close may be called more than once.
 //
-// With Durability.Backup, Close spends up to five seconds on uploading the last writes and marking the backup as closed.
+// With Options.Backup, Close spends up to five seconds on uploading the last writes and marking the backup as closed.
 // If that fails, the store is closed all the same, and the error matches ErrBackupIncomplete.
 //
 // If the next Open would have to replay a long log, Close then spends up to five seconds on a snapshot, unless
-// Durability.NoCloseSnapshot is set. That snapshot deletes no history, and its failure is only logged.
+// Options.NoCloseSnapshot is set. That snapshot deletes no history, and its failure is only logged.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()
 	if s.target().Remote != nil {

@@ -61,7 +61,7 @@ func run(ctx context.Context, bucket Bucket, out io.Writer) error {
 
 // open opens the store that is persisted in bucket.
 func open(ctx context.Context, bucket Bucket) (*store.Store, error) {
-	return store.OpenBackend(ctx, store.Options{Durability: store.Durability{
+	return store.OpenBackend(ctx, store.Options{
 		Snapshots: Snapshots{bucket}, Log: &Log{Bucket: bucket}, Sync: store.SyncAlways,
-	}})
+	})
 }

@@ -49,7 +49,7 @@ func open(ctx context.Context, dir string) (*store.Store, error) {
 	if dir == "" {
 		return store.New(store.Options{}), nil
 	}
-	return store.OpenContext(ctx, dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
+	return store.OpenContext(ctx, dir, store.Options{Sync: store.SyncAlways})
 }
 
 // orders is the number of orders that the demo adds.

@@ -85,7 +85,7 @@ func parse(args []string) (opts options) {
 	flags.StringVar(&opts.resp.PrimaryUser, "masteruser", "", "user `name` for authenticating to the primary")
 	flags.StringVar(&opts.resp.PrimaryPassword, "masterauth", "", "`password` for authenticating to the primary")
 	flags.StringVar(&opts.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
-	opts.persist.define(flags, &opts.store.Durability)
+	opts.persist.define(flags, &opts.store)
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 { // the flags after it were not parsed
 		fmt.Fprintf(os.Stderr, "server: unexpected argument %q; see server -h\n", flags.Arg(0))

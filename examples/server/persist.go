@@ -18,8 +18,8 @@ type persistFlags struct {
 	needDir bool   // a flag that requires -dir was set
 }
 
-// define defines the persistence flags in f. All except -dir store their values in d.
-func (k *persistFlags) define(f *flag.FlagSet, d *store.Durability) {
+// define defines the persistence flags in f. All except -dir store their values in o.
+func (k *persistFlags) define(f *flag.FlagSet, o *store.Options) {
 	f.StringVar(&k.dir, "dir", "", "data `directory`, created if needed; the store is in memory if empty")
 	needsDir := func(name, usage string, set func(string) error) {
 		f.Func(name, usage, func(s string) error {
@@ -31,14 +31,14 @@ func (k *persistFlags) define(f *flag.FlagSet, d *store.Durability) {
 		if s != "yes" && s != "no" {
 			return errors.New("must be yes or no")
 		}
-		d.NoLog = s == "no"
+		o.NoLog = s == "no"
 		return nil
 	})
 	needsDir("appendfsync", "when the log is synced: `everysec, always or no`; everysec by default",
-		func(s string) error { return d.Sync.UnmarshalText([]byte(s)) })
+		func(s string) error { return o.Sync.UnmarshalText([]byte(s)) })
 	needsDir("save", "`rules` for snapshots, as \"3600 1 300 100 60 10000\", which is the default without a log; none if empty",
 		func(s string) (err error) {
-			d.Save, err = resp.ParseSave(s)
+			o.Save, err = resp.ParseSave(s)
 			return err
 		})
 }
@@ -49,7 +49,7 @@ func open(ctx context.Context, dir string, o store.Options, out io.Writer) (*sto
 		return store.New(o), nil
 	}
 	start := time.Now()
-	o.Durability.Progress = printProgress(out)
+	o.Progress = printProgress(out)
 	s, err := store.OpenContext(ctx, dir, o)
 	if err != nil {
 		return nil, err

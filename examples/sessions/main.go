@@ -41,7 +41,7 @@ func main() {
 }
 
 func run(ctx context.Context, out io.Writer, dir, from string, users []string) (err error) {
-	s, err := store.Open(dir, store.Options{Durability: store.Durability{ImportFrom: store.RedisData(from)}})
+	s, err := store.Open(dir, store.Options{ImportFrom: store.RedisData(from)})
 	if err != nil {
 		return err
 	}

@@ -88,13 +88,13 @@ func (o storeConfig) workload(name string) workload {
 // openLogged opens a store with SyncAlways, so that writes become visible only after they are logged. The store is
 // for read benchmarks, which never access the log, so it uses an in-memory log instead of a file.
 func openLogged() *store.Store {
-	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
+	s, err := store.OpenBackend(background, store.Options{
 		Snapshots:     new(persist.MemorySnapshots),
 		Log:           new(persist.MemoryLog),
 		Sync:          store.SyncAlways,
 		Save:          []store.SaveRule{},
 		GrowthPercent: -1,
-	}})
+	})
 	check(err)
 	return s
 }

@@ -72,7 +72,7 @@ type pauseStore struct {
 // openPauseStore creates and fills a store in the empty directory dir. The caller must close it.
 func openPauseStore(dir string, n int, txTime time.Duration) *pauseStore {
 	// An automatic snapshot would disturb the other rows, and make Save fail with ErrSaving.
-	db, err := store.Open(dir, store.Options{Durability: store.Durability{Save: []store.SaveRule{}, GrowthPercent: -1}})
+	db, err := store.Open(dir, store.Options{Save: []store.SaveRule{}, GrowthPercent: -1})
 	check(err)
 	p := &pauseStore{
 		db: db, count: n, txTime: txTime, keys: textsOf("key", n),

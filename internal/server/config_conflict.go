@@ -67,7 +67,7 @@ var optionNames = map[string]string{
 	"maxmemory-policy":           "the store's Eviction",
 	"no-evict-keys":              "the store's NoEvict",
 	"script-memory-limit":        "the store's MaxScriptMemory",
-	"appendfsync":                "the store's Durability.Sync",
+	"appendfsync":                "the store's Sync",
 }
 
 // changedOptions returns an override comment, by parameter, for each value in options that is not the default and that

@@ -55,7 +55,7 @@ type Report struct {
 }
 
 // Verify checks every log segment in the given file system, without modifying anything, and returns a report for
-// each. The error is the one that store.Open would return without Durability.Repair, if the newest snapshot has the
+// each. The error is the one that store.Open would return without Options.Repair, if the newest snapshot has the
 // given history ID and position; nil means that the log can be replayed. If a store has the log open, the last segment
 // may appear torn because it is being written. O(bytes).
 func Verify(ctx context.Context, from fs.FS, history string, after int64) ([]Report, error) {

@@ -22,7 +22,7 @@ func Example() {
 
 	b := bucket.Dir(filepath.Join(temp, "backup"))
 	var o store.Options
-	o.Durability.Backup = store.Backup{To: b}
+	o.Backup = store.Backup{To: b}
 	s, err := store.Open(filepath.Join(temp, "data"), o)
 	check(err)
 	check(types.NewString[string](s, "order:1").Set(ctx, "paid"))

@@ -8,7 +8,7 @@
 // dump.rdb with Redis:
 //
 //	d, err := rdb.At("/var/lib/redis", rdb.Options{})
-//	s, err := store.OpenBackend(ctx, store.Options{Durability: store.Durability{Snapshots: d}})
+//	s, err := store.OpenBackend(ctx, store.Options{Snapshots: d})
 //
 // The comment of package internal/persist/rdbfile describes the file format.
 //

@@ -40,7 +40,7 @@
 //
 // A fake stores its snapshots and append-only log in memory, so SAVE, BGSAVE, LASTSAVE, DEBUG RELOAD, BGREWRITEAOF,
 // WAITAOF and CONFIG SET appendonly work as on a real server. As with --save "" and --appendonly no, nothing is
-// saved unless a client or SyncAlways requests it. Use Options.Store.Durability to set other backends and rules, such
+// saved unless a client or SyncAlways requests it. Use Options.Store to set other backends and rules, such
 // as a log that fails. DEBUG needs Options.Server.Debug.
 //
 // # Fault injection

@@ -52,7 +52,7 @@ func Store(ctx context.Context, c *console.Console, dir string) (result Result, 
 	return result, nil
 }
 
-// fixStore repairs the store in dir by opening it with Durability.Repair. It first saves copies of the data that
+// fixStore repairs the store in dir by opening it with Options.Repair. It first saves copies of the data that
 // Repair would discard: an incomplete write at the end of the log, and the memory-mapped file that buffers the
 // newest records.
 func fixStore(ctx context.Context, c *console.Console, dir string) (Result, error) {
@@ -72,10 +72,11 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		// Open as a follower, which neither expires keys nor starts a new history.
 		o := store.Options{
-			Databases:  databases,
-			Follower:   true,
-			Logger:     asynclog.PanicsOnly,
-			Durability: store.Durability{Repair: true, GrowthPercent: -1},
+			Databases:     databases,
+			Follower:      true,
+			Logger:        asynclog.PanicsOnly,
+			Repair:        true,
+			GrowthPercent: -1,
 		}
 		bridge.OptionsOf(&o).IgnoreRedisFiles = true
 		return store.OpenContext(ctx, dir, o)

@@ -39,7 +39,7 @@ func (p *Plan) planBackup(openURL datadir.URLOpener) error {
 	if err != nil {
 		return p.last["backup-to"].Invalid(err)
 	}
-	p.Store.Durability.Backup.To = to
+	p.Store.Backup.To = to
 
 	// Relative paths start at dir, so this is an easy mistake.
 	if inDir, err := filepath.Rel(p.config.Path("."), p.backupTo); err == nil && filepath.IsLocal(inDir) && !isURL {
@@ -62,7 +62,7 @@ func isSameDir(a, b string) bool {
 
 // hasBackup reports whether the bucket holds a backup, which may be incomplete. It only reads the bucket.
 func (p *Plan) hasBackup(ctx context.Context) (bool, error) {
-	_, err := backup.NewReader(ctx, p.Store.Durability.Backup.To)
+	_, err := backup.NewReader(ctx, p.Store.Backup.To)
 	switch {
 	case err == nil, errors.Is(err, backup.ErrIncomplete):
 		return true, nil

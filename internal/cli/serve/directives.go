@@ -42,7 +42,7 @@ func (p *Plan) directives() map[string]directive {
 		"databases":          number(&p.Store.Databases, 1, file.MaxDatabases),
 		"save":               p.save,
 		"appendonly":         choice(&p.appendOnly, yesNo),
-		"aof-mapped-tail":    choice(&p.Store.Durability.NoMappedTail, map[string]bool{"yes": false, "no": true}),
+		"aof-mapped-tail":    choice(&p.Store.NoMappedTail, map[string]bool{"yes": false, "no": true}),
 		"aof-load-truncated": choice(&p.loadTruncated, yesNo),
 		"skip-unsupported":   choice(&p.skip, yesNo),
 		"dbfilename":         text(&p.dumpName),
@@ -50,9 +50,9 @@ func (p *Plan) directives() map[string]directive {
 		"appenddirname":      text(&p.aofDir),
 
 		"backup-to":        p.setBackupTo,
-		"backup-interval":  duration(&p.Store.Durability.Backup.Interval),
-		"backup-retention": duration(&p.Store.Durability.Backup.Retention),
-		"backup-take-over": choice(&p.Store.Durability.Backup.TakeOver, yesNo),
+		"backup-interval":  duration(&p.Store.Backup.Interval),
+		"backup-retention": duration(&p.Store.Backup.Retention),
+		"backup-take-over": choice(&p.Store.Backup.TakeOver, yesNo),
 
 		"pidfile":     p.path(&p.pidFile),
 		"logfile":     p.path(&p.logFile),

@@ -56,7 +56,7 @@ func (p *Plan) openOrImport(ctx context.Context) (*store.Store, error) {
 func (p *Plan) create(ctx context.Context, imported *store.Store) (*store.Store, error) {
 	// The backup starts only after the import, so that it never has an empty store.
 	local := p.Options
-	local.Store.Durability.Backup = store.Backup{}
+	local.Store.Backup = store.Backup{}
 	st, err := local.Open(ctx)
 	if err != nil {
 		return nil, errors.Join(err, imported.Close())

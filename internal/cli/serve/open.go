@@ -17,7 +17,7 @@ func (o *Options) Open(ctx context.Context) (*store.Store, error) {
 		inMemory.Durability = store.Durability{}
 		return store.New(inMemory), nil
 	}
-	o.Store.Durability.Progress = progress(o.Out, time.Now())
+	o.Store.Progress = progress(o.Out, time.Now())
 	bridge.OptionsOf(&o.Store).IgnoreRedisFiles = true // the configuration decides which of them are imported
 	bridge.OptionsOf(&o.Store).AllowUnfinishedCopy = true
 	return store.OpenContext(ctx, o.Dir, o.Store)

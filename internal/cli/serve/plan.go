@@ -196,7 +196,7 @@ func (p *Plan) usesLog() bool {
 	if p.states("appendonly") {
 		return p.appendOnly
 	}
-	declinesPersistence := p.states("save") && len(p.Store.Durability.Save) == 0
+	declinesPersistence := p.states("save") && len(p.Store.Save) == 0
 	return !declinesPersistence || p.backupTo != "" || datadir.Has(p.config.Path("."), datadir.Segments)
 }
 
@@ -239,7 +239,7 @@ type Outline struct {
 func (p *Plan) Outline() Outline {
 	o := Outline{
 		Password: p.requiresAuth, Dir: p.Dir, BackupTo: p.backupTo,
-		AppendOnly: !p.Store.Durability.NoLog, SaveRules: len(p.Store.Durability.Save),
+		AppendOnly: !p.Store.NoLog, SaveRules: len(p.Store.Save),
 	}
 	for _, d := range p.endpoints(&p.network) {
 		o.Listen = append(o.Listen, d.Addr+d.Socket)

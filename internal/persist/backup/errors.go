@@ -50,10 +50,10 @@ type InUseError struct {
 func (e *InUseError) Error() string {
 	if e.Active {
 		return "the backup is in use: another store is writing to it; stop that one, wait for it with " +
-			"Durability.LockTimeout, or read a copy with OpenBackup"
+			"Options.LockTimeout, or read a copy with OpenBackup"
 	}
 	return fmt.Sprintf("the backup may be in use: its store last wrote to it at %s, and has not closed it; if that "+
-		"store is gone, set Durability.Backup.TakeOver; to read a copy, use OpenBackup", e.Written.UTC().Format(time.RFC3339))
+		"store is gone, set Options.Backup.TakeOver; to read a copy, use OpenBackup", e.Written.UTC().Format(time.RFC3339))
 }
 
 // Is reports whether target is persist.ErrLocked.

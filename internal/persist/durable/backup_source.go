@@ -57,7 +57,7 @@ var ErrNoBackup error = noBackupError{}
 type noBackupError struct{}
 
 func (noBackupError) Error() string {
-	return "reside: store has no continuous backup; open it with a directory and Durability.Backup"
+	return "reside: store has no continuous backup; open it with a directory and Options.Backup"
 }
 
 func (noBackupError) Unwrap() error { return ErrNoBackend }

@@ -83,7 +83,7 @@ var (
 	// ErrBackupTooNew is returned when a backup was taken after the requested point.
 	ErrBackupTooNew = errors.New("reside: backup is newer than the requested recovery point; use an older backup")
 	// ErrNoBackend is returned when a call needs a snapshot backend or a log that the store does not have.
-	ErrNoBackend = errors.New("reside: store has no snapshot backend or append log; open it with a directory and the log enabled, or set Durability.Snapshots and Durability.Log")
+	ErrNoBackend = errors.New("reside: store has no snapshot backend or append log; open it with a directory and the log enabled, or set Options.Snapshots and Options.Log")
 )
 
 // A Manager persists an engine in snapshots and an append log.

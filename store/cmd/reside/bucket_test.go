@@ -113,7 +113,7 @@ func TestServeTakesOverABackup(t *testing.T) {
 
 	_, log := sh.exits(exitFailure, serveSocket+" --dir new")
 	require.Contains(t, log, `set "backup-take-over yes"`)
-	require.NotRegexp(t, "Durability|OpenBackup|OpenReadOnly", log)
+	require.NotRegexp(t, `Options\.|OpenBackup|OpenReadOnly`, log)
 
 	s := sh.serve("--dir new --backup-take-over yes" + toBucket)
 	require.Equal(t, `"v"`, s.do("GET k"))

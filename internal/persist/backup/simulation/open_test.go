@@ -165,7 +165,7 @@ func TestUnclosedBackupNeedsTakeOver(t *testing.T) {
 
 		_, err := openIn(t.Context(), vfstest.NewMem(), options(c))
 		require.ErrorIs(t, err, persist.ErrLocked)
-		require.ErrorContains(t, err, "Durability.Backup.TakeOver")
+		require.ErrorContains(t, err, "Options.Backup.TakeOver")
 		require.Equal(t, before, c.names(""))
 
 		// An idle store cannot be told from a lost one. It learns of its successor at its next upload.

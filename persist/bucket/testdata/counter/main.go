@@ -36,7 +36,7 @@ func main() {
 
 func run(ctx context.Context) error {
 	o := store.Options{Clock: clock{}}
-	o.Durability.Backup = store.Backup{To: bucket.Dir(*to), TakeOver: *takeOver}
+	o.Backup = store.Backup{To: bucket.Dir(*to), TakeOver: *takeOver}
 	s, err := store.Open(*dir, o)
 	if err != nil {
 		return err
