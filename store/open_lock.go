@@ -22,7 +22,7 @@ const lockInterval = 25 * time.Millisecond
 func lockFor(ctx context.Context, fs vfs.FS, o *Options) (io.Closer, error) {
 	locked := bridge.OptionsOf(o).Locked
 	if locked == nil {
-		return lockDir(ctx, fs, o.Durability.LockTimeout)
+		return lockDir(ctx, fs, o.LockTimeout)
 	}
 	lock, err := lockDir(ctx, fs, 0)
 	if err != nil {

@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
-	"time"
 
 	"github.com/residedb/reside/internal/wire/transport"
 )
@@ -72,56 +70,4 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		<-idle
 		return ctx.Err()
 	}
-}
-
-const (
-	// maxQuietWait is how long Drain waits for a client to complete a pipeline or a transaction.
-	maxQuietWait = 250 * time.Millisecond
-	// drainInterval is the time between its checks.
-	drainInterval = time.Millisecond
-)
-
-// Drain is like Shutdown, for clients that will reconnect to another server with the same data. It ends each connection
-// when that is quiet, and where the system allows it, answers every command whose write has succeeded.
-func (s *Server) Drain(ctx context.Context) error {
-	s.mu.Lock()
-	s.stopAccepting()
-	s.mu.Unlock()
-
-	began := time.Now()
-	ticker := time.NewTicker(drainInterval)
-	defer ticker.Stop()
-	ending := map[*conn]bool{}
-	for ctx.Err() == nil {
-		clients := slices.DeleteFunc(s.clients(), (*conn).isReplica)
-		if len(clients) == 0 {
-			break
-		}
-		overdue := time.Since(began) >= maxQuietWait
-		for _, c := range clients {
-			isDue := overdue || c.isQuiet()
-			if ending[c] || !isDue {
-				continue
-			}
-
-			// The client may be sending a command by now. If that is not read, it will not run either.
-			ending[c] = true
-			if !c.sock.RefuseInput() {
-				c.finish()
-			}
-		}
-		<-ticker.C
-	}
-	return s.Shutdown(ctx)
-}
-
-// isQuiet reports whether the client is blocked, or has neither unanswered input nor an open transaction.
-func (c *conn) isQuiet() bool {
-	if c.blocking.waits() {
-		return true
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	inTransaction := c.queued >= 0 || c.watching
-	return !inTransaction && c.query.Load() == 0 && c.parsed.Load() == 0
 }

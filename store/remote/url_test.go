@@ -20,6 +20,8 @@ func TestParseURL(t *testing.T) {
 		"redis://:p%40ss@cache?db=2":                        {Addresses: []string{"cache:6379"}, Password: "p@ss", Database: 2},
 		"redis://app:p@ss@cache":                            {Addresses: []string{"cache:6379"}, Username: "app", Password: "p@ss"},
 		"redis://a?addr=b:1&addr=c:2":                       {Addresses: []string{"a:6379", "b:1", "c:2"}},
+		"unix:///run/a%20b@c.sock":                          {Addresses: []string{"unix:/run/a b@c.sock"}},
+		"unix://app:p@/s?db=2":                              {Addresses: []string{"unix:/s"}, Username: "app", Password: "p", Database: 2},
 		"redis://a?timeout=1500ms":                          {Addresses: []string{"a:6379"}, Timeout: 1500 * time.Millisecond},
 		"redis://a:26379?master_set=m":                      {Addresses: []string{"a:26379"}, Sentinel: "m"},
 		"redis://a?sentinel_username=u&sentinel_password=p": {Addresses: []string{"a:6379"}, SentinelUsername: "u", SentinelPassword: "p"},
@@ -36,6 +38,7 @@ func TestParseURL(t *testing.T) {
 func TestInvalidURLHidesPassword(t *testing.T) {
 	for _, text := range []string{
 		"http://:secret@127.0.0.1", "app:secret@127.0.0.1:1", "redis://:secret%@127.0.0.1", "redis://:1/secret@127.0.0.1", "redis://:1?secret@127.0.0.1",
+		"unix://secret/s", "unix://:secret@", "unix://:1/secret@/s",
 		"redis://:1#secret@127.0.0.1", "redis://:secret@127.0.0.1/x", "redis://:secret@127.0.0.1/-1", "redis://:secret@127.0.0.1/1?db=2",
 		"redis://:secret@127.0.0.1?ssl_cert_reqs=none", "redis://:secret@127.0.0.1?timeout=5", "redis://:secret@127.0.0.1?addr=b",
 	} {

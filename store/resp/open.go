@@ -63,7 +63,7 @@ func OpenContext(ctx context.Context, dir string, so store.Options, o Options) (
 		return nil, err
 	}
 	db := &DB{dir: dir, storeOptions: so, options: o, served: make(chan struct{}, 1), done: make(chan struct{})}
-	r, err := db.findRole(ctx, max(so.Durability.LockTimeout, owner.Gap))
+	r, err := db.findRole(ctx, max(so.LockTimeout, owner.Gap))
 	if err != nil {
 		return nil, err
 	}

@@ -88,7 +88,7 @@ func (db *DB) run(r role) {
 
 // nextRole repeats findRole until it succeeds. It reports false if the DB is closed first.
 func (db *DB) nextRole() (r role, ok bool) {
-	patience := max(db.storeOptions.Durability.LockTimeout, owner.Gap)
+	patience := max(db.storeOptions.LockTimeout, owner.Gap)
 	delay := minRetryDelay
 	for {
 		err := db.contain(func() (err error) {
@@ -170,7 +170,7 @@ func (db *DB) own(ctx context.Context) (r role, err error) {
 		}
 
 		// An owner has dealt with Redis's files, and a change to them must not stop a running service.
-		so.Durability.ImportFrom = store.ImportSource{}
+		so.ImportFrom = store.ImportSource{}
 		bridge.OptionsOf(&so).IgnoreRedisFiles = true
 	}
 
@@ -234,7 +234,7 @@ func unreachableError(dir string) error {
 
 // guarantees returns the guarantees of the options, apart from the passwords of users and in files.
 func (db *DB) guarantees() owner.Guarantees {
-	d := &db.storeOptions.Durability
+	d := &db.storeOptions
 	g := owner.Guarantees{Backup: d.Backup.To != nil, Password: db.options.Password != ""}
 	switch {
 	case d.NoLog:

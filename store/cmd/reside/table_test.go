@@ -117,6 +117,21 @@ $`, sh.ok("table list data"))
 	})
 }
 
+func TestTableWritesThroughTheOwner(t *testing.T) {
+	sh := newShell(t)
+	dir := strings.Repeat("d", 110) // too long for the path of a socket
+	sh.inStore(dir, store.Durability{}, func(s *store.Store) { sh.addCustomers(s.Select(2), 3) })
+	db := must(resp.Open(sh.path(dir), store.Options{}, resp.Options{Password: "s3cret"}))
+	defer db.Close()
+
+	sh.requireOutput(3, "table remove "+dir+" customers 1", "needs a password; set RESIDE_AUTH")
+	sh.env = []string{"RESIDE_AUTH=s3cret"}
+	sh.ok("table remove " + dir + " customers 1 --db 2")
+	require.NoError(t, db.Close())
+	sh.ok("table remove " + dir + " customers 2 --db 2")
+	require.Equal(t, lineOf(3), sh.ok("table find "+dir+" customers --from 1 --db 2"))
+}
+
 type everything struct {
 	Text    string
 	Bytes   []byte
