@@ -91,7 +91,7 @@ func withRemedy(err error, lockTimeout time.Duration) error {
 		return fmt.Errorf("%w; waited %v, so stop that one or raise Options.LockTimeout", err, lockTimeout)
 	case errors.Is(err, persist.ErrLocked):
 		return fmt.Errorf("%w; stop that one, wait for it with Options.LockTimeout, read a copy with OpenReadOnly, "+
-			"or see store/DEPLOYMENT.md for ways to share data between processes", err)
+			"or share the directory with resp.Open", err)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w; the process's user must be able to write the directory and read its files", err)
 	}

@@ -44,8 +44,8 @@ type DB struct {
 //	client := redis.NewClient(&redis.Options{Dialer: db.Dial})
 //
 // The first process owns the directory. It loads the data, and serves it to itself in memory and to the others on a
-// UNIX socket. When the owner closes or dies, one of the others takes over in the background, with its own options. The
-// package's README describes what clients see meanwhile.
+// UNIX socket. When the owner closes or dies, one of the others takes over in the background, with its own options.
+// store/resp/SHARING.md in the repository describes what clients see meanwhile.
 //
 // Open waits for an owner that is loading. If the owner is on another host or has used store.Open, it fails with
 // persist.ErrLocked after so.LockTimeout, but no earlier than after a second. so.ImportFrom applies only if Open finds

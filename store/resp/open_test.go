@@ -306,7 +306,7 @@ func TestFailedTakeoverIsReported(t *testing.T) {
 
 	_, err := second.Dial(within(t, testTimeout), "", "")
 	require.ErrorContains(t, err, "cannot take the directory over")
-	require.ErrorContains(t, err, "Options.Databases")
+	require.ErrorContains(t, err, "only 2 databases")
 	log.await(t, `level=ERROR msg="cannot take the directory over"`)
 
 	openDefault(t, dir)
@@ -317,12 +317,15 @@ func TestFailedTakeoverIsRepeated(t *testing.T) {
 	dir := sharedDir(t)
 	first := openDefault(t, dir)
 	users := filepath.Join(dir, "users.acl")
+	const rules = "user default on nopass ~* +@all\n"
+	writeFile(t, users, rules)
 	var log logBuffer
 	second := openDB(t, dir, store.Options{Logger: log.logger()}, Options{ACL: &ACL{File: users}})
+	require.NoError(t, os.Remove(users))
 	require.NoError(t, first.Close())
 	log.await(t, "cannot take the directory over")
 
-	writeFile(t, users, "user default on nopass ~* +@all\n")
+	writeFile(t, users, rules)
 	until(t, func() bool { return isOwner(second) })
 	dialDB(t, second).do("PING", "+PONG\r\n")
 }

@@ -6,7 +6,8 @@
 //	err := srv.ListenAndServe(":6379")
 //
 // The program and the clients share the same keys: GET reads a value written through a handle of package types, and
-// vice versa. With [Server.Dial], the program's own Redis client needs no port.
+// vice versa. With [Server.Dial], the program's own Redis client needs no port. With [Open], several processes
+// share a store's directory.
 //
 // # Access
 //
