@@ -109,10 +109,7 @@ func (db *DB) nextRole() (r role, ok bool) {
 		if last := db.failure.Swap(&failure); last == nil || (*last).Error() != failure.Error() {
 			db.log.Emit("takeover failed", slog.LevelError, "cannot take the directory over", "dir", db.dir, "error", err)
 		}
-		select {
-		case <-time.After(delay):
-		case <-db.served:
-		case <-db.ctx.Done():
+		if !db.awaitRetry(delay) {
 			return r, false
 		}
 		patience = 0
@@ -120,6 +117,17 @@ func (db *DB) nextRole() (r role, ok bool) {
 			delay = min(2*delay, maxRetryDelay)
 		}
 	}
+}
+
+// awaitRetry waits for delay, or until Dial has found an owner. It reports false if the DB is closed.
+func (db *DB) awaitRetry(delay time.Duration) bool {
+	ctx, cancel := context.WithTimeout(db.ctx, delay)
+	defer cancel()
+	select {
+	case <-db.served:
+	case <-ctx.Done():
+	}
+	return db.ctx.Err() == nil
 }
 
 // contain calls f, and turns a panic into an error. Opening and closing a store run the user's code.
