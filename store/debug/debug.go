@@ -54,8 +54,9 @@ type Options struct {
 	// the value must not be positive there. The default is 10 ms.
 	SlowThreshold time.Duration
 	// ManageQueues adds buttons that retry dead letters, cancel a waiting or running job, and pause or resume a queue.
-	// The handler rejects forms from other origins, and logs each action if the store has a Logger. It requires Password
-	// or Unprotected. The default is false.
+	// The buttons that retry many dead letters select only errors that the page shows, so they need ShowValues. The
+	// handler rejects forms from other origins, and logs each action if the store has a Logger. ManageQueues requires
+	// Password or Unprotected. The default is false.
 	ManageQueues bool
 	// ManageTables adds forms that correct, remove or add one record of a table that is open in this process. A change
 	// goes through the table's Go type and indexes, keeps the TTL, fails if the record has changed since the form was

@@ -2,168 +2,130 @@ package debug
 
 import (
 	"hash/maphash"
-	"net/http"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
-// This file reduces an error message to the words that describe its cause.
+// This file finds the numbers and IDs in an error message. It does not interpret any other text.
 
-// An errorPattern is what errors with the same cause have in common, apart from plain names.
-type errorPattern struct {
-	class string   // see errorClass; followed by the status codes
-	words []string // of the cause, with a placeholder for variable parts
-}
+// maxParts is the number of parts that a mask can select. Later numbers and IDs count as text.
+const maxParts = 64
 
-const (
-	placeholder   = "*"
-	minCauseWords = 2 // a shorter end of a chain, as in "unknown user: alice", may be only the subject
-)
+// A part is the position of a number or an ID in a message.
+type part struct{ start, end int }
 
-var quoted = regexp.MustCompile(`"(\\.|[^"\\])*"|\B'[^']*'\B|` + "`[^`]*`")
+// A mask selects parts of a message, the first with its lowest bit.
+type mask uint64
 
-// patternOf returns the pattern of the first line of an error. A Go error is a chain of messages that ends with the
-// cause, so the start of the chain contributes only its status codes.
-func patternOf(message string) errorPattern {
-	line, _, _ := strings.Cut(message, "\n")
+const allParts = ^mask(0)
 
-	// The quoted strings in a JSON reply are not variable: they are its explanation.
-	chain, reply, _ := strings.Cut(line, `{"`)
-	if strings.ContainsAny(chain, "\"'`") {
-		chain = quoted.ReplaceAllStringFunc(chain, func(s string) string {
-			if strings.Contains(s, ": ") { // gRPC quotes the rest of the chain
-				return s
-			}
-			return placeholder
-		})
-	}
-	p := errorPattern{class: errorClass(message), words: causeWords(reply)}
-	for _, part := range slices.Backward(strings.Split(chain, ": ")) {
-		if p.fixedWords() >= minCauseWords {
-			break
+func (m mask) has(i int) bool { return m&(1<<i) != 0 }
+
+// appendParts appends the first maxParts numbers and IDs of message to parts, which must be empty.
+func appendParts(parts []part, message string) []part {
+	wordEnd := 0
+	for i := 0; i < len(message) && len(parts) < maxParts; {
+		n := 0
+		if i >= wordEnd {
+			word := leadingWord(message[i:])
+			wordEnd = i + len(word)
+			n = idLen(message[i:], word)
 		}
-		p.words = append(causeWords(part), p.words...)
+		if n == 0 {
+			n = numberLen(message[i:])
+		}
+		if n > 0 {
+			parts = append(parts, part{i, i + n})
+		}
+		i += max(n, 1)
 	}
-	p.class += statusCodes(chain + " " + reply)
-	return p
+	return parts
 }
 
-// fixedWords returns the number of words that are not placeholders.
-func (p errorPattern) fixedWords() (n int) {
-	for _, word := range p.words {
-		if word != placeholder {
-			n++
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
+func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
+func isHex(s string) bool { return strings.TrimLeft(s, "0123456789abcdefABCDEF") == "" }
+
+// leadingWord returns the ASCII letters and digits at the start of s.
+func leadingWord(s string) string {
+	n := 0
+	for n < len(s) && (isDigit(s[n]) || isLower(s[n]) || isUpper(s[n])) {
+		n++
+	}
+	return s[:n]
+}
+
+// numberLen returns the length of the number at the start of s, such as 503, 1.5 or 10.0.0.2, or 0.
+func numberLen(s string) (n int) {
+	for i := 0; i < len(s); i++ {
+		if isDigit(s[i]) {
+			n = i + 1
+		} else if s[i] != '.' || n != i || n == 0 {
+			break
 		}
 	}
 	return n
 }
 
-// splitWords splits s at spaces and at the punctuation that is not a part of names and addresses.
-func splitWords(s string) []string {
-	return strings.FieldsFunc(s, func(r rune) bool {
-		switch r {
-		case ' ', '\t', '\r', ',', ';', '=', '"', '(', ')', '[', ']', '{', '}', '<', '>':
-			return true
+// idLen returns the length of the ID at the start of s, or 0. word is the leading word of s.
+func idLen(s, word string) int {
+	const uuidLen, minHexLen = 36, 8
+	if len(word) == 8 && len(s) >= uuidLen {
+		hasHyphens := s[8] == '-' && s[13] == '-' && s[18] == '-' && s[23] == '-'
+		if hasHyphens && isHex(strings.Replace(s[:uuidLen], "-", "", 4)) {
+			return uuidLen
 		}
-		return false
-	})
-}
-
-// causeWords returns the words of s. Consecutive numbers, IDs, addresses and paths become one placeholder, and
-// consecutive capitalized words, such as a person's name, become one word.
-func causeWords(s string) (words []string) {
-	previous := ""
-	for _, word := range splitWords(s) {
-		word = strings.Trim(word, ":.")
-		if isVariable(word) {
-			word = placeholder
-		}
-		switch {
-		case word == "", word == placeholder && previous == placeholder:
-			continue
-		case isCapitalized(word) && isCapitalized(previous):
-			words[len(words)-1] += " " + word
-		default:
-			words = append(words, word)
-		}
-		previous = word
 	}
-	return words
-}
 
-// isVariable reports whether word looks like a number, an address, a path or an ID.
-func isVariable(word string) bool {
-	// A random ID such as cus_NffrFeUfNVdHib need not have a digit.
-	_, suffix, _ := strings.Cut(word, "_")
-	isMixedCase := suffix != strings.ToLower(suffix) && suffix != strings.ToUpper(suffix)
-	return isMixedCase || (word != "i/o" && strings.ContainsAny(word, `0123456789@./\:*`))
-}
-
-func isCapitalized(word string) bool {
-	first, _ := utf8.DecodeRuneInString(word)
-	return unicode.IsUpper(first)
-}
-
-// statusWords are the words after which a number is a status code.
-var statusWords = []string{
-	"status", "statuscode", "status_code", "code", "http", "http/1.1", "http/2", "http/2.0", "error", "response",
-	"returned", "responded", "replied", "answered", "received", "got", "with",
-}
-
-// statusCodes returns the numbers in s that look like the status of a failed request or process.
-func statusCodes(s string) (codes string) {
-	words := splitWords(s)
-	previous := ":"
-	for i, word := range words {
-		code := strings.Trim(word, ":.")
-		if code == "" {
-			continue
-		}
-		if len(code) <= 3 && '1' <= code[0] && code[0] <= '9' {
-			n, _ := strconv.Atoi(code)
-			reason, _, _ := strings.Cut(http.StatusText(n), " ")
-			label := strings.ToLower(strings.TrimSuffix(previous, ":"))
-			hasReason := i+1 < len(words) && strings.TrimSuffix(words[i+1], ":") == reason
-			looksLikeStatus := hasReason || strings.HasSuffix(previous, ":") || slices.Contains(statusWords, label)
-			isHTTP := n >= 300 && reason != "" && looksLikeStatus
-			if isHTTP || label == "status" {
-				codes += " " + code
-			}
-		}
-		previous = word
+	// A word without a letter is the start of a number, and a word without a digit is never an ID.
+	if numberLen(word) == len(word) || !strings.ContainsAny(word, "0123456789") {
+		return 0
 	}
-	return codes
+	digits, hasPrefix := strings.CutPrefix(word, "0x")
+	canBeHex := hasPrefix || len(word) >= minHexLen
+	if (canBeHex && isHex(digits)) || isRandom(word) {
+		return len(word)
+	}
+	return 0
 }
 
-// A causeID identifies the errors that have one pattern, or whose patterns differ only in one word. Its low four bits
-// are the position of that word, from 1, or 0 if there is none. The rest is a hash that is valid only in this process.
-type causeID uint64
+// isRandom reports whether word switches between digits, upper case and lower case as often as a ULID or an ID in base
+// 62 does. A name such as S3NoSuchBucket does not.
+func isRandom(word string) bool {
+	const minSwitches = 5
+	switches := 0
+	for i := 1; i < len(word); i++ {
+		startsCapital := isLower(word[i-1]) && isUpper(word[i])
+		if startsCapital || isDigit(word[i-1]) != isDigit(word[i]) {
+			switches++
+		}
+	}
+	return switches >= minSwitches && 4*switches >= len(word)
+}
 
-// maxPosition is the last position at which a name is recognized. Each position takes a pass over all patterns.
-const maxPosition = 1<<4 - 1
+// A pattern identifies the messages that are equal apart from the parts that its mask selects.
+type pattern struct {
+	mask mask
+	hash uint64 // valid only in this process
+}
 
-// causeSeed keeps the user of a page that hides values from testing a guess against an ID.
-var causeSeed = maphash.MakeSeed()
+// patternSeed keeps the author of an error from giving it the pattern of another.
+var patternSeed = maphash.MakeSeed()
 
-// id returns the ID of the errors that differ from p only in the word at the given position. It is not 0.
-func (p errorPattern) id(position int) causeID {
+// patternOf returns the pattern of a message that has the given parts.
+func patternOf(message string, parts []part, m mask) pattern {
 	var h maphash.Hash
-	h.SetSeed(causeSeed)
-	h.WriteString(p.class)
-	for i, word := range p.words {
-		h.WriteString("\n")
-		if i+1 != position {
-			h.WriteString(word)
+	h.SetSeed(patternSeed)
+	from := 0
+	for i, p := range parts {
+		if m.has(i) {
+			// A message could contain any placeholder, so the length of the text marks the position instead.
+			maphash.WriteComparable(&h, p.start-from)
+			h.WriteString(message[from:p.start])
+			from = p.end
 		}
 	}
-	return causeID(h.Sum64()|1)<<4 | causeID(position)
-}
-
-// matches reports whether an error has the cause id.
-func (id causeID) matches(message string) bool {
-	return patternOf(message).id(int(id&maxPosition)) == id
+	maphash.WriteComparable(&h, len(message)-from)
+	h.WriteString(message[from:])
+	return pattern{m, h.Sum64()}
 }

@@ -73,7 +73,7 @@ func get(t testing.TB, h http.Handler, query string) string {
 }
 
 var (
-	inlineTags = regexp.MustCompile(`</?(bdi|mark)[^>]*>`)
+	inlineTags = regexp.MustCompile(`</?(bdi|mark|var)[^>]*>`)
 	otherTags  = regexp.MustCompile(`<[^>]*>`)
 	nextLink   = regexp.MustCompile(`rel="next" href="([^"]*)"`)
 )

@@ -1,7 +1,6 @@
 package debug
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/residedb/reside/types"
@@ -35,9 +34,7 @@ var standardCauses = []string{
 	"no space left on device", "too many open files", "no rows in result set",
 }
 
-var httpStatus = regexp.MustCompile(`(?i)\b(?:status ?code|status|http):? ([45]\d\d)\b`)
-
-// publicCause returns the class of a job's last error, and its cause if that is a standard one or an HTTP status.
+// publicCause returns the class of a job's last error, and its cause if that is a standard one.
 func publicCause(lastError string) string {
 	if lastError == "" {
 		return ""
@@ -48,9 +45,6 @@ func publicCause(lastError string) string {
 		if strings.HasSuffix(strings.TrimSuffix(line, ")"), cause) {
 			return class + " Cause: " + cause + "."
 		}
-	}
-	if m := httpStatus.FindStringSubmatch(line); m != nil {
-		return class + " Cause: status " + m[1] + "."
 	}
 	return class
 }

@@ -3,27 +3,38 @@ package debug
 import (
 	"bytes"
 	"encoding/hex"
+	"fmt"
 	"net/url"
-	"strconv"
+	"slices"
 	"strings"
 	"uuid"
 )
 
 // A jobFilter selects the jobs that a page lists or that a form retries. The zero value selects all.
 type jobFilter struct {
-	search string
-	cause  causeID // or 0
+	search   string
+	patterns []pattern // if there are any, a job's error must have one of them
 }
+
+const patternFormat = "%x-%x" // the hash and the mask
 
 func parseJobFilter(q url.Values) (jobFilter, error) {
 	if len(q.Get("q")) > maxPattern {
 		return jobFilter{}, badParameter("q")
 	}
-	cause, err := number(q, "cause", 16)
-	if err == nil && cause != 0 && q.Get("process") != processID() {
+	f := jobFilter{search: strings.TrimSpace(q.Get("q"))}
+	for _, s := range q["cause"] {
+		var p pattern
+		_, err := fmt.Sscanf(s, patternFormat, &p.hash, &p.mask)
+		if err != nil || len(f.patterns) == maxCauses {
+			return jobFilter{}, badParameter("cause")
+		}
+		f.patterns = append(f.patterns, p)
+	}
+	if f.patterns != nil && q.Get("process") != processID() {
 		return jobFilter{}, errOtherProcess
 	}
-	return jobFilter{search: strings.TrimSpace(q.Get("q")), cause: causeID(cause)}, err
+	return f, nil
 }
 
 // query returns the parameters that add f to an address.
@@ -31,18 +42,30 @@ func (f jobFilter) query() (s string) {
 	if f.search != "" {
 		s += "&q=" + url.QueryEscape(f.search)
 	}
-	if f.cause != 0 {
-		s += "&cause=" + strconv.FormatUint(uint64(f.cause), 16) + "&process=" + processID()
+	for _, p := range f.patterns {
+		s += "&cause=" + fmt.Sprintf(patternFormat, p.hash, p.mask)
+	}
+	if f.patterns != nil {
+		s += "&process=" + processID()
 	}
 	return s
 }
 
-// matches reports whether f selects j, which must not be redacted.
-func (h *Handler) matches(j job, f jobFilter) bool {
-	if f.cause != 0 && !f.cause.matches(j.lastError) {
+// matches reports whether f selects j, which must be redacted.
+func (f jobFilter) matches(j job) bool {
+	if f.patterns != nil && !f.hasPatternOf(j.lastError) {
 		return false
 	}
-	return f.search == "" || h.redact(j).contains(f.search)
+	return f.search == "" || j.contains(f.search)
+}
+
+func (f jobFilter) hasPatternOf(message string) bool {
+	if len(message) > maxErrorLen {
+		return false
+	}
+	var buf [maxParts]part
+	parts := appendParts(buf[:0], message)
+	return slices.ContainsFunc(f.patterns, func(p pattern) bool { return patternOf(message, parts, p.mask) == p })
 }
 
 // contains reports whether s is a part of j's IDs, error, headers or value. The value matches as it is shown, and also

@@ -47,16 +47,15 @@ type jobsView struct {
 	Causes            *causesView    // or nil
 	Jobs              []jobRow
 	Examined          int64
-	Retryable         int64      // the examined dead letters that match the filter; 0 on later pages
-	Partial           bool       // there may be more of them
-	RetryAll          *retryForm // or nil
+	Found             int64 // the examined dead letters that match the filter; 0 on later pages
+	Partial           bool  // there may be more of them
 	Filtered          bool
 	Exhausted         bool  // a limit has ended the reading
 	ReadErr           *text // or nil
 	All, First, Next  string
 	ReadOnly          string // why the page has no forms, or ""
 	token             string
-	lastFailure       int64 // of the dead letters in Retryable, in Unix milliseconds by the store's clock
+	lastFailure       int64 // of the dead letters in Found, in Unix milliseconds by the store's clock
 }
 
 // Form returns the fields of a form. The template calls it.
@@ -122,7 +121,6 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 	more := h.readJobs(view, jobsOf(ctx, h.queues.open(state.name), view), filter, from)
 
 	first := view.All + filter.query()
-	view.RetryAll = view.retryForm(filter, view.Retryable)
 	view.Filtered = first != view.All
 	if from > 0 {
 		view.First = first
@@ -220,7 +218,7 @@ func (v *jobsView) deadLetters(ctx context.Context, q deadLister) iter.Seq2[queu
 func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], filter jobFilter, skip uint64) (more bool) {
 	count := view.State == "dead" && skip == 0
 	countUntil := time.Now().Add(countTimeout)
-	causes := causeCounts{}
+	var causes errorCounts
 	size := 0
 	for j, err := range jobs {
 		if err != nil {
@@ -231,27 +229,26 @@ func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], filter jo
 		}
 		view.Exhausted = view.Examined == maxJobsRead || size > maxJobBytes
 		isLate := more && time.Now().After(countUntil)
-		if view.Exhausted || isLate {
+		if view.Exhausted || isLate || causes.bytes > maxErrorBytes {
 			view.Partial = true
 			break
 		}
 		view.Examined++
 		size += j.Value.size + len(j.lastError)
-		if !h.matches(j, filter) {
+		j = h.redact(j)
+		if !filter.matches(j) {
 			continue
 		}
 		if count && !j.corrupt {
-			view.Retryable++
+			view.Found++
 			view.lastFailure = max(view.lastFailure, j.at.UnixMilli())
-			if filter == (jobFilter{}) {
-				causes.add(j.lastError)
-			}
+			causes.add(j.lastError)
 		}
 		switch {
 		case skip > 0:
 			skip--
 		case len(view.Jobs) < jobsPerPage:
-			view.Jobs = append(view.Jobs, h.jobRowOf(h.redact(j)))
+			view.Jobs = append(view.Jobs, h.jobRowOf(j))
 		default:
 			more = true
 		}
@@ -260,7 +257,7 @@ func (h *Handler) readJobs(view *jobsView, jobs iter.Seq2[job, error], filter jo
 		}
 	}
 	view.Exhausted = view.Exhausted && !more
-	view.Causes = h.causesView(view, causes)
+	view.Causes = view.causesView(&causes, filter.search)
 	return more
 }
 

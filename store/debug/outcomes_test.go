@@ -47,7 +47,7 @@ func TestFormSentTwiceHasOneEffect(t *testing.T) {
 	twice("Remove this", "The record was removed.")
 	twice("Undo", "The record was restored.")
 	link = queueLink("q")
-	twice("Retry", "The job will run again.")
+	twice("Retry<", "The job will run again.")
 	twice("Cancel", "The job was canceled.")
 	twice("Pause", "The queue was paused.")
 	twice("Resume", "The queue was resumed.")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,8 +50,8 @@ func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 	require.NoError(t, customers.Set(ctx, 4, customer{Email: longName + "@example.com", Tags: []string{longName}}))
 
 	q = queue.New[string](s, longName, queue.Options{OnError: func(error) {}})
-	addDeadLetters(t, q, 100, "send to NAME.NUM@example.com: connection refused")
-	addDeadLetters(t, q, 2, distinctCauses[8:24]...)
+	addDeadLetters(t, q, 100, "send to user.NUM@example.com: connection refused")
+	addDeadLetters(t, q, 2, slices.Concat(differentErrors...)[:16]...)
 	must(q.AddWith(ctx, longName, queue.JobOptions{
 		Delay: time.Hour, UniqueID: longName, Headers: map[string]string{"traceparent": strings.Repeat("4bf92f35", 7)},
 	}))

@@ -59,7 +59,9 @@ func isJobID(id string) bool {
 // changeQueue runs and logs the action of f. It returns an error only if it has not tried the action.
 func (h *Handler) changeQueue(ctx context.Context, r *http.Request, f form) (outcome, error) {
 	a, known := actions[f.Action]
-	known = known || f.Action == retryAllAction
+	if f.Action == retryAllAction {
+		known = h.opts.ShowValues
+	}
 	validJob := f.Job == ""
 	if a.needsJob {
 		validJob = isJobID(f.Job)
@@ -81,7 +83,7 @@ func (h *Handler) changeQueue(ctx context.Context, r *http.Request, f form) (out
 			return outcome{}, err
 		}
 		var counts retryCounts
-		counts, failure = h.retryAll(ctx, q, request)
+		counts, failure = retryAll(ctx, q, request)
 		result = h.retryOutcome(counts, failure)
 		details = []any{"retried", counts.retried, "duplicates", counts.duplicates, "left", counts.left}
 	} else {

@@ -95,7 +95,7 @@ func TestQueuePagesShowEachState(t *testing.T) {
 		}
 		for query, want := range map[string]int{
 			queueLink("none"): 404, queueLink("emails") + "&state=x": 400, queueLink("emails") + "&from=-1": 400,
-			queueLink("emails") + "&cause=x": 400, queueLink("emails") + "&cause=10&process=x": 404,
+			queueLink("emails") + "&cause=x": 400, queueLink("emails") + "&cause=10-0&process=x": 404,
 			queueLink("emails") + "&from=18446744073709551615": 200,
 		} {
 			require.Equal(t, want, request(h, http.MethodGet, "/"+query).Code, query)
@@ -122,7 +122,7 @@ func TestDeadLettersAreGroupedPagedAndSearched(t *testing.T) {
 	require.Contains(t, plain(get(t, h, "")),
 		"A queue has dead letters. Queue q. Jobs that are no longer retried: 120.")
 	page := get(t, h, queueLink("q"))
-	require.Regexp(t, `90 order \d+ was refused 30 user u\d+ is unknown`, plain(page))
+	require.Regexp(t, `90 order \* was refused 30 user u\* is unknown`, plain(page))
 	const id = `\b[0-9a-f]{28}\b`
 	require.ElementsMatch(t, ids, matches(id, allPages(t, h, queueLink("q"))))
 	unknown := allPages(t, h, html.UnescapeString(causeLink.FindAllStringSubmatch(page, -1)[1][1]))

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/types/queue"
 )
 
-// This file handles the forms that retry many dead letters.
+// This file handles the forms that retry many dead letters. They select only errors that their page has shown.
 
 const retryAllAction = "retry_all"
 
@@ -27,10 +27,10 @@ type retryForm struct {
 	Label, Confirmation string
 }
 
-// retryForm returns the form for a filter that n of the examined dead letters match. It returns nil if the page is
-// read-only, or if a job's own button suffices.
+// retryForm returns the form for a filter that n of the examined dead letters match. The page must show all patterns
+// of the filter. It returns nil if the page is read-only, or hides the errors.
 func (v *jobsView) retryForm(filter jobFilter, n int64) *retryForm {
-	if v.ReadOnly != "" || n < 2 {
+	if v.ReadOnly != "" || !v.ShowValues {
 		return nil
 	}
 	count := formatCount(n)
@@ -42,10 +42,17 @@ func (v *jobsView) retryForm(filter jobFilter, n int64) *retryForm {
 		Link:  fmt.Sprintf("%s%s&until=%d&shown=%d", v.All, filter.query(), v.lastFailure, n),
 		Label: "Retry all " + count, Confirmation: "Retry " + count + " dead letters",
 	}
-	if filter.cause != 0 {
-		f.Label += " with this error"
-	} else if filter.search != "" {
+	if count == "1" {
+		f.Label = "Retry 1"
+		f.Confirmation = "Retry 1 dead letter"
+	}
+	if filter.search != "" {
 		f.Label += " found"
+	}
+	if len(filter.patterns) == 1 {
+		f.Label += " with this error"
+	} else {
+		f.Label += " with these errors"
 	}
 	return f
 }
@@ -64,6 +71,9 @@ func parseRetryRequest(q url.Values) (retryRequest, error) {
 	if cmp.Or(err1, err2, err3) != nil || !q.Has("until") || shown > maxJobsRead {
 		return retryRequest{}, errInvalidForm
 	}
+	if filter.patterns == nil { // the filter would select errors that the page has not shown
+		return retryRequest{}, errInvalidForm
+	}
 	return retryRequest{filter: filter, until: time.UnixMilli(int64(until)), shown: int64(shown)}, nil
 }
 
@@ -71,10 +81,10 @@ func parseRetryRequest(q url.Values) (retryRequest, error) {
 type retryCounts struct{ retried, duplicates, left int64 }
 
 // retryAll retries the dead letters that r selects. If it returns an error, the count of those left is an estimate.
-func (h *Handler) retryAll(ctx context.Context, q *queue.Queue[clipped], r retryRequest) (c retryCounts, _ error) {
+func retryAll(ctx context.Context, q *queue.Queue[clipped], r retryRequest) (c retryCounts, _ error) {
 	stop := time.Now().Add(retryTimeout)
 	n, err := q.RequeueAll(ctx, func(d queue.DeadLetter[clipped]) bool {
-		if d.Failed.After(r.until) || !h.matches(job{Job: d.Job, lastError: d.LastError}, r.filter) {
+		if d.Failed.After(r.until) || !r.filter.matches(job{Job: d.Job, lastError: d.LastError}) {
 			return false
 		}
 		if time.Now().After(stop) {

@@ -1,7 +1,6 @@
 package debug
 
 import (
-	"context"
 	"errors"
 	"html"
 	"log/slog"
@@ -44,20 +43,24 @@ func TestRetryAll(t *testing.T) {
 			bury(t, q, errors.New)
 		}
 	}
-	addDeadLetters(t, q, 300, "send to NAME@secret.org: connection refused")
+	addDeadLetters(t, q, 300, "send to uNUM@secret.org: connection refused")
 	addDeadLetters(t, q, 16, "user NAME not found")
 	must(types.NewZSet[string](s, "queue:{q}:dead").Add(t.Context(), "corrupt", 0))
 	require.NotContains(t, get(t, newHandler(t, s, showAll), link), "Retry")
 
 	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 300 with this error"), "retried: 300.")
 	require.Equal(t, int64(21), must(q.Stats(t.Context())).Dead)
-	require.Contains(t, retryAllOf(t, h, get(t, h, link+"&q=alice"), "Retry all 2 found"), "Dead letters retried: 2.")
-	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 18"),
+	require.Contains(t, retryAllOf(t, h, get(t, h, link+"&q=alice"), "Retry all 2 found with this error"), "Dead letters retried: 2.")
+	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 18 with these errors"),
 		"Dead letters retried: 16. Not retried, because another job with the same unique ID is waiting or running: 2.")
 	require.Equal(t, int64(318), must(q.Stats(t.Context())).Ready)
 
 	body := formOf(t, get(t, h, link), "Retry all")
-	for _, query := range []string{"", "&until=x", "&until=1&cause=x", "&until=1&shown=-1"} {
+	cause := jobFilter{patterns: []pattern{{}}}.query()
+	for _, query := range []string{
+		cause, cause + "&until=x", cause + "&until=1&shown=-1", "&until=1", "&until=1&q=full", "&until=1&cause=x",
+		strings.Repeat(cause, maxCauses+1) + "&until=1",
+	} {
 		require.Equal(t, http.StatusBadRequest, post(h, link+query, body).Code, query)
 	}
 	require.NoError(t, s.Close())
@@ -69,20 +72,13 @@ func TestRetryAll(t *testing.T) {
 func TestRetryAllSkipsLaterFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, store.Options{})
-		h := loggedIn(newHandler(t, s, manage))
+		h := loggedIn(newHandler(t, s, manageAndShow))
 		q := queue.New[string](s, "q", queue.Options{})
 		addDeadLetters(t, q, 3, "old")
 		page := get(t, h, queueLink("q"))
 		time.Sleep(time.Second)
 		require.Contains(t, press(t, h, queueLink("q"), "Retry<"), "The job will run again")
-		addDeadLetters(t, q, 4, "new")
-		work(t, q, func(context.Context, queue.Job[string]) error { return queue.Permanent(errors.New("again")) })
-		require.Contains(t, retryAllOf(t, h, page, "Retry all 3"), "Dead letters retried: 2.")
+		addDeadLetters(t, q, 4, "old", "new")
+		require.Contains(t, retryAllOf(t, h, page, "Retry all 3 with this error"), "Dead letters retried: 2.")
 	})
-}
-
-func TestRandomIDNeedsNoDigit(t *testing.T) {
-	id := patternOf("card declined for cus_N4frFeUfNVdH (request req_a1)").id(0)
-	require.True(t, id.matches("card declined for cus_NffrFeUfNVdH (request req_aB)"))
-	require.False(t, id.matches("card declined for insufficient_funds (request req_a1)"))
 }

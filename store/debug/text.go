@@ -57,6 +57,7 @@ func (t text) String() string {
 type span struct {
 	Text    string
 	Escaped bool
+	Masked  bool // Text is a placeholder for the values that differ among several texts
 }
 
 // maxText is the number of bytes that are shown of a name, an argument or an error message.
@@ -75,7 +76,7 @@ func spans(b []byte, multiline bool) (all []span) {
 		printable := isVisible(r) || (multiline && r == '\n')
 		escape := invalid || !printable
 		if escape != escaped && len(run) > 0 {
-			all = append(all, span{string(run), escaped})
+			all = append(all, span{Text: string(run), Escaped: escaped})
 			run = run[:0]
 		}
 		escaped = escape
@@ -90,7 +91,7 @@ func spans(b []byte, multiline bool) (all []span) {
 		b = b[n:]
 	}
 	if len(run) > 0 {
-		all = append(all, span{string(run), escaped})
+		all = append(all, span{Text: string(run), Escaped: escaped})
 	}
 	return all
 }

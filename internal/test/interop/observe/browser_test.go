@@ -123,7 +123,7 @@ var browserForms = []browserForm{
 		check: queueIs(queue.Stats{Dead: deadLetters - 1, Paused: true})},
 	{isQueue: true, button: "Resume queue", want: "The queue was resumed.",
 		check: queueIs(queue.Stats{Dead: deadLetters - 1})},
-	{isQueue: true, page: "&state=dead", summary: "Retry all 2", button: "Retry 2 dead letters",
+	{isQueue: true, page: "&state=dead", summary: "Retry all 2 with this error", button: "Retry 2 dead letters",
 		want: "Dead letters retried: 2.", check: queueIs(queue.Stats{Ready: deadLetters - 1})},
 }
 

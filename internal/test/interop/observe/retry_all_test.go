@@ -57,7 +57,7 @@ var retryAllForm = regexp.MustCompile(`(?s)<form method="post" action="([^"]*)".
 // openRetryAll opens the page of the only queue of s. submit retries its most frequent cause, and returns the
 // next page.
 func openRetryAll(t *testing.T, s *store.Store) (submit func() string) {
-	h := debug.NewHandler(s, debug.Options{Unprotected: true, ManageQueues: true})
+	h := debug.NewHandler(s, debug.Options{Unprotected: true, ManageQueues: true, ShowKeys: true, ShowValues: true})
 	t.Cleanup(func() { _ = h.Close() })
 	send := func(method, query, body string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(method, "/"+html.UnescapeString(query), strings.NewReader(body))
