@@ -36,6 +36,21 @@ type form struct {
 
 var errInvalidForm = message(http.StatusBadRequest, "The form is invalid", "")
 
+// buttons makes the buttons of a page that otherwise act on one click. The second click of a double click can reach the
+// page that follows an action, where another button has taken the place of the first. A page without scripts cannot
+// tell that click from a deliberate one, so those buttons ask for a confirmation there.
+type buttons struct{ followsAction bool }
+
+type button struct {
+	Label   string
+	Confirm bool
+}
+
+func buttonsOf(q url.Values) buttons { return buttons{followsAction: q.Has("outcome")} }
+
+// Button returns the button with the given label. The template calls it.
+func (b buttons) Button(label string) button { return button{Label: label, Confirm: b.followsAction} }
+
 // newToken returns the token for the forms of one page: the handler's secret, followed by a random ID of the page.
 func (h *Handler) newToken() string { return h.token + rand.Text() }
 

@@ -130,7 +130,9 @@ func testBrowserForms(t *testing.T) {
 			b.Open(page + "&state=ready")
 			b.Click("Cancel")
 			require.Contains(t, b.Submit("Cancel and delete this job"), "The job was canceled")
+			b.Click("Pause queue…")
 			require.Contains(t, b.Submit("Pause queue"), "The queue was paused")
+			b.Click("Resume queue…")
 			require.Contains(t, b.Submit("Resume queue"), "The queue was resumed")
 
 			for _, host := range []string{"127.0.0.1", "reside.test", "other.test"} {
@@ -165,6 +167,7 @@ func testBrowserRecords(t *testing.T) {
 	require.Contains(t, b.Submit("Save record"), "The record was saved")
 	b.Click("Remove")
 	require.Contains(t, b.Submit("Remove this record"), "The record was removed")
+	b.Click("Undo the removal…")
 	require.Contains(t, b.Submit("Undo the removal"), "The record was restored")
 	want.Age = 36
 	require.Equal(t, []customer{want}, must(customers.Values(t.Context(), byEmail.Equal("ada@x"))))

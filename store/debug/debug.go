@@ -60,8 +60,8 @@ type Options struct {
 	ManageQueues bool
 	// ManageTables adds forms that correct, remove or add one record of a table that is open in this process. A change
 	// goes through the table's Go type and indexes, keeps the TTL, fails if the record has changed since the form was
-	// loaded, and is logged as a warning. The handler retains up to 16 MiB of removed records for an hour, so that a
-	// removal can be undone. It requires ShowValues, and Password or Unprotected. The default is false.
+	// loaded, and is logged as a warning. The handler retains and lists up to 16 MiB of removed records for an hour,
+	// so that a removal can be undone. It requires ShowValues, and Password or Unprotected. The default is false.
 	ManageTables bool
 }
 
@@ -185,7 +185,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	select {
 	case h.renders <- struct{}{}:
 	case <-r.Context().Done():
-		http.Error(w, "The request was canceled.", http.StatusServiceUnavailable)
+		http.Error(w, interruption(r.Context().Err())+".", http.StatusServiceUnavailable)
 		return
 	}
 	var status int

@@ -38,6 +38,8 @@ type job struct {
 
 type jobsView struct {
 	queueRow
+	pager
+	buttons
 	ID, State, Search string
 	States            []stateChoice
 	TimeTitle         string
@@ -50,9 +52,9 @@ type jobsView struct {
 	Found             int64 // the examined dead letters that match the filter; 0 on later pages
 	Partial           bool  // there may be more of them
 	Filtered          bool
-	Exhausted         bool  // a limit has ended the reading
-	ReadErr           *text // or nil
-	All, First, Next  string
+	Exhausted         bool   // a limit has ended the reading
+	ReadErr           *text  // or nil
+	All               string // link to the jobs of the state
 	ReadOnly          string // why the page has no forms, or ""
 	token             string
 	lastFailure       int64 // of the dead letters in Found, in Unix milliseconds by the store's clock
@@ -122,14 +124,19 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 
 	first := view.All + filter.query()
 	view.Filtered = first != view.All
-	if from > 0 {
-		view.First = first
-	}
+	var next uint64
 	if more {
-		view.Next = first + "&from=" + strconv.FormatUint(from+jobsPerPage, 10)
+		next = from + jobsPerPage
+	}
+	view.pager = indexPager(from, next, jobsPerPage, func(i uint64) string {
+		link := first + "&from=" + strconv.FormatUint(i, 10)
 		if view.Unsorted { // a change of the order would skip some jobs and repeat others
-			view.Next += "&unsorted"
+			link += "&unsorted"
 		}
+		return link
+	})
+	if from > 0 {
+		view.First = first // which tries to order the jobs again
 	}
 	return view, nil
 }
@@ -138,7 +145,7 @@ func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
 func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 	v := &jobsView{
 		queueRow: h.queueRowOf(state), ID: strconv.FormatUint(state.id(), 16), Search: q.Get("q"),
-		ShowValues: h.opts.ShowValues, ReadOnly: h.readOnlyReason(), token: h.newToken(),
+		ShowValues: h.opts.ShowValues, ReadOnly: h.readOnlyReason(), token: h.newToken(), buttons: buttonsOf(q),
 	}
 	link := v.Link + "&state="
 	v.States = []stateChoice{

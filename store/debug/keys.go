@@ -63,16 +63,16 @@ func (r keyRow) Size() string {
 }
 
 type keysView struct {
-	Search      string
-	DB          int
-	Databases   []databaseChoice
-	Kind        string
-	Kinds       []string
-	Rows        []keyRow
-	Examined    int64
-	Skipped     bool   // a stripe with reserved keys was not searched
-	Exhausted   bool   // the search has used its budget
-	First, Next string // links to other pages, or ""
+	Search    string
+	DB        int
+	Databases []databaseChoice
+	Kind      string
+	Kinds     []string
+	Rows      []keyRow
+	Examined  int64
+	Skipped   bool // a stripe with reserved keys was not searched
+	Exhausted bool // the search has used its budget
+	pager
 }
 
 type databaseChoice struct {
@@ -90,6 +90,10 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		return nil, err
 	}
 	cursor, err := number(q, "cursor", 10)
+	if err != nil {
+		return nil, err
+	}
+	trail, err := parseTrail(q)
 	if err != nil {
 		return nil, err
 	}
@@ -121,12 +125,12 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		}
 	}
 	first := "?" + url.Values{"page": {"keys"}, "db": {strconv.Itoa(db)}, "q": {view.Search}, "type": {view.Kind}}.Encode()
-	if cursor != 0 {
-		view.First = first
-	}
-	if next != 0 {
-		view.Next = first + "&cursor=" + strconv.FormatUint(next, 10) + "&process=" + processID()
-	}
+	view.pager = trail.pager(cursor, next, func(cursor uint64) string {
+		if cursor == 0 {
+			return first
+		}
+		return first + "&cursor=" + strconv.FormatUint(cursor, 10) + "&process=" + processID()
+	})
 	return view, nil
 }
 

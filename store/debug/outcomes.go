@@ -1,9 +1,11 @@
 package debug
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"net/url"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -40,10 +42,18 @@ func isUnknown(err error) bool {
 	return errors.Is(err, engine.ErrUnknown) || errors.Is(err, engine.ErrNotDurable)
 }
 
+// isTimeout reports whether err is the end of a context's deadline or of a connection's.
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
 // failureOf returns the outcome of an action for which the store has returned err.
 func (h *Handler) failureOf(err error) outcome {
 	var reply arg.Error
 	switch {
+	case isUnknown(err) && isTimeout(err):
+		return outcome{summary: "unknown", Title: "The action has timed out",
+			Text: "It may have taken effect.", Cause: h.errorText(err)}
 	case isUnknown(err):
 		return outcome{summary: "unknown", Title: "The store has not confirmed the action",
 			Text: "It may have taken effect.", Cause: h.errorText(err)}
@@ -53,6 +63,10 @@ func (h *Handler) failureOf(err error) outcome {
 			Text: "The store is a replica, or was opened read-only. Use the page of the primary."}
 	case errors.Is(err, store.ErrNoMemory):
 		return outcome{summary: "failed", Title: "Nothing was changed", Text: "The store's memory is full."}
+	case isTimeout(err):
+		return outcome{summary: "failed", Title: "The action has timed out",
+			Text:  "The store has not answered in time. A running transaction may have locked the data.",
+			Cause: h.errorText(err)}
 	}
 	return outcome{summary: "failed", Title: "The action has failed",
 		Text: "The store is unavailable or has returned an error.", Cause: h.errorText(err)}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -165,4 +166,71 @@ func TestOutcomesAreBounded(t *testing.T) {
 	}
 	require.Len(t, r.finished, maxOutcomes)
 	require.Equal(t, []*attempt{slow}, r.running)
+}
+
+func TestTimeoutIsCalledATimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		handler := newHandler(t, s, manageAndShow)
+		h := loggedIn(handler)
+		q := queue.New[string](s, "q", queue.Options{OnError: func(error) {}})
+		addDeadLetters(t, q, 2, "failure")
+		page := get(t, h, queueLink("q"))
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+			must(q.In(tx).Add(ctx, "locks the queue"))
+			for _, next := range []string{
+				submit(t, h, queueLink("q"), formOf(t, page, "Pause")),
+				retryAllOf(t, h, page, "Retry all 2 with this error"),
+			} {
+				require.Contains(t, next, "The action has timed out.")
+				require.NotContains(t, next, "unavailable")
+			}
+			return nil
+		}))
+		stopped := handler.retryOutcome(retryCounts{retried: 1}, context.DeadlineExceeded)
+		require.Contains(t, stopped.Text, "The action has timed out.")
+
+		// The program's server can limit the time of a request.
+		ctx, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		limited := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, r.WithContext(ctx)) })
+		for range 20 { // the request fails before or after it gets its turn
+			require.Contains(t, request(limited, http.MethodGet, "/?page=keys").Body.String(), "request has timed out")
+		}
+	})
+}
+
+// The group of bareButton matches the label of a button that changes data with one click. A stray click on
+// "Save record" saves the text that was just sent or stored.
+var bareButton = regexp.MustCompile(`(?s)<details>.*?</details>|<button>(?:Search|Save record)<|<button[^>]*>([^<]*)`)
+
+func TestPageAfterAnActionAsksForConfirmations(t *testing.T) {
+	oneClickButtons := func(page string) (labels []string) {
+		for _, m := range bareButton.FindAllStringSubmatch(page, -1) {
+			if m[1] != "" {
+				labels = append(labels, m[1])
+			}
+		}
+		return labels
+	}
+	s := newStore(t, store.Options{Logger: slog.New(slog.DiscardHandler)})
+	addCustomers(t, s, 1)
+	addDeadLetters(t, queue.New[string](s, "q", queue.Options{}), 1, "failure")
+	options := manageTables
+	options.ManageQueues = true
+	h := loggedIn(newHandler(t, s, options))
+	record := customerLink(t, h, "1")
+	missing := linkIn(t, get(t, h, customersLink+"&q=2"), "Add a record with this key.")
+	for _, c := range []struct {
+		link, button string
+		want         []string // on a later visit
+	}{
+		{queueLink("q"), "Pause", []string{"Resume queue", "Retry"}},
+		{queueLink("q"), "Resume", []string{"Pause queue", "Retry"}},
+		{record, "Remove this", []string{"Undo the removal"}},
+		{missing, "Add record", []string{"Add record"}}, // the form has no text, so it fails
+	} {
+		require.Empty(t, oneClickButtons(follow(t, h, c.link, formOf(t, get(t, h, c.link), c.button))), c.button)
+		require.Equal(t, c.want, oneClickButtons(get(t, h, c.link)), c.button)
+	}
 }

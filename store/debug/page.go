@@ -53,7 +53,7 @@ var assets = sync.OnceValue(func() compiledAssets {
 	}
 })
 
-// page is the data of the template. One of the fields from Message to Record is set.
+// page is the data of the template. One of the fields from Message to Removals is set.
 type page struct {
 	Name     string // of the selected tab
 	Tabs     []tab
@@ -76,6 +76,7 @@ type page struct {
 	Tables   *tablesView
 	Records  *recordsView
 	Record   *recordView
+	Removals *removalsView
 }
 
 type tab struct{ Name, Title string }
@@ -115,8 +116,8 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 		p.Tabs = tabs
 		err := h.fill(ctx, p, q)
 		if err != nil && !errors.As(err, &p.Message) {
-			canceled := message(http.StatusServiceUnavailable, "The request was canceled", "Reload the page.")
-			p.Message = cmp.Or(h.unavailable(), canceled)
+			interrupted := message(http.StatusServiceUnavailable, interruption(err), "Reload the page.")
+			p.Message = cmp.Or(h.unavailable(), interrupted)
 		}
 	}
 	if h.remote && p.Name == "overview" && !h.eng.Closed() {
@@ -129,6 +130,14 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 	var b bytes.Buffer
 	err = assets().template.Execute(&b, p)
 	return status, b.Bytes(), err
+}
+
+// interruption describes the end of a request whose context has returned err.
+func interruption(err error) string {
+	if isTimeout(err) {
+		return "The request has timed out"
+	}
+	return "The request was canceled"
 }
 
 // fill collects the data of the page that page.Name selects.
@@ -159,7 +168,7 @@ func (h *Handler) fill(ctx context.Context, page *page, query url.Values) (err e
 		page.Key, err = h.key(query)
 	case "queues", "queue":
 		err = h.fillQueues(ctx, page, query)
-	case "tables", "table", "record":
+	case "tables", "table", "record", removalsPage:
 		err = h.fillTables(ctx, page, query)
 	default:
 		err = message(http.StatusNotFound, "There is no such page", "Choose one of the tabs above.")
@@ -182,7 +191,7 @@ func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueu
 	if forQueues {
 		return h.fillQueues(ctx, p, q)
 	}
-	if p.Name == "tables" || p.Name == "table" || p.Name == "record" {
+	if p.Name == "tables" || p.Name == "table" || p.Name == "record" || p.Name == removalsPage {
 		return h.fillTables(ctx, p, q)
 	}
 	p.Name = "overview"

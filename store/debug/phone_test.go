@@ -68,9 +68,12 @@ func busyPages(t *testing.T) (urls []string, q *queue.Queue[string]) {
 	}))
 	srv := httptest.NewServer(mux)
 	t.Cleanup(srv.Close)
+	removed := customerLink(t, h, "4")
+	post(h, removed, formOf(t, get(t, h, removed), "Remove this"))
+	require.NoError(t, customers.Set(ctx, 5, customer{Email: longName + "@example.com", Tags: []string{longName}}))
 	paths := []string{
-		queueLink(longName), queueLink(longName) + "&state=delayed", "cluster", customersLink, customerLink(t, h, "4"),
-		linkTo("session:" + longName), linkTo("hash"), linkTo("scores"),
+		queueLink(longName), queueLink(longName) + "&state=delayed", "cluster", customersLink, customerLink(t, h, "5"),
+		linkTo("session:" + longName), linkTo("hash"), linkTo("scores"), "?page=" + removalsPage,
 	}
 	for _, tab := range tabs {
 		paths = append(paths, "?page="+tab.Name)
@@ -99,23 +102,24 @@ func TestBrowserPhone(t *testing.T) {
 	require.Equal(t, int64(32), must(q.Stats(t.Context())).Dead)
 }
 
-// halfwayClick is an expression for the element that a click on the first button would reach 300 ms after the page has
-// loaded. It restarts the animation, which may have ended on a busy machine.
-const halfwayClick = `{
-	const main = document.querySelector("main"), button = main.querySelector("button"), classes = main.className
-	main.className = ""
-	const box = button.getBoundingClientRect()
-	main.className = classes
-	button.getAnimations().forEach(a => { a.pause(); a.currentTime = 300 })
-	document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2).tagName
-}`
+// firstTarget is a function that returns the element that a click on the first selected control of a form reaches. It
+// restarts any animation, which could hide the control from the mouse at first.
+const firstTarget = `(selector => {
+	document.getAnimations().forEach(a => { a.pause(); a.currentTime = 0 })
+	const box = document.querySelector("form " + selector).getBoundingClientRect()
+	return document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2).tagName
+})`
 
-func TestBrowserIgnoresASecondClickOnTheNextPage(t *testing.T) {
+func TestBrowserSecondClickOnTheNextPageOnlyAsks(t *testing.T) {
 	chromium.Require(t)
-	urls, _ := busyPages(t)
+	urls, q := busyPages(t)
 	b := chromium.Start(t)
 	b.Open(urls[0])
-	require.Equal(t, "BUTTON", b.Eval(halfwayClick))
+	require.Equal(t, "BUTTON", b.Eval(firstTarget+`("> button")`))
 	require.Contains(t, b.Submit("Pause queue"), "The queue was paused")
-	require.Equal(t, "FORM", b.Eval(halfwayClick))
+	require.Equal(t, "SUMMARY", b.Eval(firstTarget+`("> details")`))
+	b.Click("Resume queue…")
+	require.True(t, must(q.Stats(t.Context())).Paused)
+	require.Equal(t, "BUTTON", b.Eval(firstTarget+`("button")`), "the confirmation must accept a click at once")
+	require.Contains(t, b.Submit("Resume queue"), "The queue was resumed")
 }

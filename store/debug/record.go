@@ -17,6 +17,7 @@ import (
 )
 
 type recordView struct {
+	buttons
 	Table      tableRow
 	Key        text
 	Exists     bool
@@ -77,6 +78,7 @@ func (h *Handler) record(ctx context.Context, t *untyped.Table, q url.Values, la
 	v := &recordView{
 		Table: h.namedRow(t.Name), Key: clip(tagged.Plain(t.AppendKey(nil, r.Key)), maxShownKey).line(),
 		Exists: r.Exists(), ShowValues: h.opts.ShowValues, Pending: t.IsPending(r), ReadOnly: h.editError(t),
+		buttons: buttonsOf(q),
 	}
 	if v.Exists {
 		v.Tiles = []fact{{"Size", formatBytes(int64(len(r.Value)))}, {"TTL", "none"}}

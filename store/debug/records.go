@@ -42,9 +42,10 @@ type recordsView struct {
 	From, To    int64 // the positions of the page, from 1
 	Total       int64
 
-	First, Previous, Next, Last string // links to other pages, or ""
-	Add                         string // link to the page of a key that was not found, or ""
-	WasRemoved                  bool   // this page has removed a record with that key
+	pager
+	Removals   string // link to the removed records, or ""
+	Add        string // link to the page of a key that was not found, or ""
+	WasRemoved bool   // this page has removed a record with that key
 }
 
 type recordRow struct {
@@ -80,7 +81,7 @@ func (h *Handler) records(ctx context.Context, t *untyped.Table, q url.Values) (
 	v := &recordsView{
 		tableRow: h.tableRowOf(ctx, t), ID: q.Get("id"), KeyType: lineOf(untyped.KeyType(t.Schema)), ShowValues: h.opts.ShowValues,
 		Index: q.Get("index"), Operator: q.Get("op"), Search: q.Get("q"), Reverse: q.Has("reverse"),
-		Operators: []string{opEqual, opStartsWith, opFrom, opTo},
+		Operators: []string{opEqual, opStartsWith, opFrom, opTo}, Removals: h.removalsLink(),
 	}
 	offset, err := number(q, "offset", 10)
 	if err != nil || offset > math.MaxInt32 {
@@ -108,7 +109,7 @@ func (h *Handler) records(ctx context.Context, t *untyped.Table, q url.Values) (
 	if len(v.Rows) == 0 && v.looksUpKey() && h.editError(t) == "" {
 		if key, err := tagged.ParseKey(t.Schema.Key, v.Search); err == nil {
 			v.Add = recordLink(t, key)
-			v.WasRemoved = h.removals.of(v.Add) != nil
+			v.WasRemoved = len(h.removals.of(v.Add)) > 0
 		}
 	}
 	return v, nil

@@ -121,7 +121,12 @@ func (h *Handler) retryOutcome(c retryCounts, err error) outcome {
 	switch {
 	case err != nil:
 		o.summary = "stopped"
-		o.Text += "The action has stopped early. Left to retry: about " + formatCount(c.left) + "."
+		if isTimeout(err) {
+			o.Text += "The action has timed out."
+		} else {
+			o.Text += "The action has stopped early."
+		}
+		o.Text += " Left to retry: about " + formatCount(c.left) + "."
 		if isUnknown(err) {
 			o.Text += " The store has not confirmed the last batch, so some of those may have been retried."
 		}

@@ -50,7 +50,8 @@ func TestRetryAll(t *testing.T) {
 
 	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 300 with this error"), "retried: 300.")
 	require.Equal(t, int64(21), must(q.Stats(t.Context())).Dead)
-	require.Contains(t, retryAllOf(t, h, get(t, h, link+"&q=alice"), "Retry all 2 found with this error"), "Dead letters retried: 2.")
+	require.Contains(t, retryAllOf(t, h, get(t, h, link+"&q=alice"), "Retry all 2 found with this error"),
+		"Dead letters retried: 2.")
 	require.Contains(t, retryAllOf(t, h, get(t, h, link), "Retry all 18 with these errors"),
 		"Dead letters retried: 16. Not retried, because another job with the same unique ID is waiting or running: 2.")
 	require.Equal(t, int64(318), must(q.Stats(t.Context())).Ready)

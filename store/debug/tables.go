@@ -34,6 +34,7 @@ type tablesView struct {
 	ShowKeys   bool
 	ScanStatus string // "" if the search has failed
 	ScanErr    text
+	Removals   string // link to the removed records, or ""
 }
 
 // A tableRow describes a table without its records.
@@ -67,7 +68,7 @@ func (r keyRow) TableLink() string {
 	return tableLink(r.DB, r.name.head)
 }
 
-// fillTables collects the list of tables, the records of one, or one record.
+// fillTables collects the list of tables, the records of one, one record, or the removed records.
 func (h *Handler) fillTables(ctx context.Context, p *page, q url.Values) (err error) {
 	name := p.Name
 	p.Name = tablesTab.Name
@@ -78,6 +79,10 @@ func (h *Handler) fillTables(ctx context.Context, p *page, q url.Values) (err er
 
 	ctx, cancel := limitCalls(ctx, tableTimeout)
 	defer cancel()
+	if name == removalsPage {
+		p.Removals, err = h.removalsView(ctx, q)
+		return err
+	}
 	t, err := h.selectedTable(ctx, q)
 	if err != nil {
 		return err
@@ -138,7 +143,7 @@ func (h *Handler) tableErrorText(err error) text {
 		return lineOf("It is corrupt: " + err.Error() + ".")
 	case errors.Is(err, untyped.ErrMigrating):
 		return lineOf("It cannot be used: " + err.Error() + ".")
-	case errors.Is(err, context.DeadlineExceeded):
+	case isTimeout(err):
 		return lineOf("The store has not answered in time. A running transaction may have locked the table.")
 	}
 	return h.errorText(err)
@@ -154,7 +159,7 @@ func (h *Handler) tablesView(ctx context.Context) (*tablesView, error) {
 		return nil, ctx.Err()
 	}
 
-	v := &tablesView{ShowKeys: h.opts.ShowKeys}
+	v := &tablesView{ShowKeys: h.opts.ShowKeys, Removals: h.removalsLink()}
 	if v.ShowKeys {
 		f.step(ctx)
 		if f.scan.err != nil {

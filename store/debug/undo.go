@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/overcommit"
 	"github.com/residedb/reside/internal/handles"
+	"github.com/residedb/reside/internal/table/tagged"
 	"github.com/residedb/reside/internal/table/untyped"
 )
 
@@ -34,13 +35,24 @@ var (
 type removal struct {
 	link, digest string // of the record; together they identify the removal
 	record       untyped.Record
-	unconfirmed  bool // the store may not have removed the record
+	table        handles.TableName
+	key, value   clipped // the start of their text, for the list of removals
+	unconfirmed  bool    // the store may not have removed the record
 	end          time.Time
 	timer        *time.Timer // drops the removal at its end
 }
 
+func newRemoval(t *untyped.Table, record untyped.Record, unconfirmed bool) *removal {
+	value, _ := t.Codec.AppendJSON(nil, record.Value)
+	return &removal{
+		link: recordLink(t, record.Key), digest: digestOf(record), record: record, table: t.Name,
+		key: clip(tagged.Plain(t.AppendKey(nil, record.Key)), maxListedKey), value: clip(tagged.Plain(value), maxText),
+		unconfirmed: unconfirmed, end: time.Now().Add(undoPeriod),
+	}
+}
+
 func (r *removal) size() int {
-	return removalOverhead + len(r.link) + len(r.record.Key) + len(r.record.Raw)
+	return removalOverhead + len(r.link) + len(r.record.Key) + len(r.record.Raw) + len(r.key.head) + len(r.value.head)
 }
 
 // obstacle returns the reason why r cannot be undone while its key has the record current, or nil.
@@ -64,14 +76,12 @@ type removals struct {
 	bytes int
 }
 
-// add retains a record, in place of an equal one that was removed before.
-func (rs *removals) add(link string, record untyped.Record, unconfirmed bool) {
-	r := &removal{
-		link: link, digest: digestOf(record), record: record, unconfirmed: unconfirmed, end: time.Now().Add(undoPeriod),
-	}
+// add retains r, in place of an earlier removal of an equal record.
+func (rs *removals) add(r *removal) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	rs.dropAt(slices.IndexFunc(rs.list, func(other *removal) bool { return other.link == link && other.digest == r.digest }))
+	isEqual := func(other *removal) bool { return other.link == r.link && other.digest == r.digest }
+	rs.dropAt(slices.IndexFunc(rs.list, isEqual))
 	r.timer = time.AfterFunc(undoPeriod, func() { rs.drop(r) })
 	rs.list = append(rs.list, r)
 	rs.bytes += r.size()
@@ -91,14 +101,16 @@ func (rs *removals) find(link, digest string) *removal {
 }
 
 // of returns the removals of the records with the given link, the latest first.
-func (rs *removals) of(link string) (all []*removal) {
+func (rs *removals) of(link string) []*removal {
+	return slices.DeleteFunc(rs.all(), func(r *removal) bool { return r.link != link })
+}
+
+// all returns the removals, the latest first.
+func (rs *removals) all() []*removal {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for _, r := range slices.Backward(rs.list) {
-		if r.link == link {
-			all = append(all, r)
-		}
-	}
+	all := slices.Clone(rs.list)
+	slices.Reverse(all)
 	return all
 }
 
@@ -131,7 +143,7 @@ func (h *Handler) remove(ctx context.Context, t *untyped.Table, typed handles.Ta
 	err := typed.Replace(ctx, old.Key, old.Value, nil, 0)
 	mayBeRemoved := err == nil || isUnknown(err)
 	if mayBeRemoved && old.Exists() && len(old.Value) <= maxRecord {
-		h.removals.add(recordLink(t, old.Key), old, err != nil)
+		h.removals.add(newRemoval(t, old, err != nil))
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package debug
 import (
 	"log/slog"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -163,8 +164,8 @@ func TestRemovalsAreBounded(t *testing.T) {
 	record.Raw = make([]byte, maxRecord)
 	const fit = maxRemovedBytes/maxRecord - 1
 	for i := range fit + 1 {
-		rs.add(strconv.Itoa(i), record, false)
-		rs.add(strconv.Itoa(i), record, false)
+		rs.add(&removal{link: strconv.Itoa(i), record: record})
+		rs.add(&removal{link: strconv.Itoa(i), record: record})
 	}
 	require.Len(t, rs.list, fit)
 	require.Nil(t, rs.find("0", ""))
@@ -180,4 +181,54 @@ func TestPageShowsEachRemovalOfAKey(t *testing.T) {
 		require.NoError(t, r.customers.Set(t.Context(), 1, customer{Email: "new@x"}))
 		require.Regexp(t, `Undo the removal.*"new@x".*Undo the removal.*"c1@x"`, press(t, r.h, r.link, "Remove this"))
 	})
+}
+
+const removalsLabel = "Recently removed records"
+
+func TestRemovedRecordIsFoundWithoutItsKey(t *testing.T) {
+	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
+		link := linkIn(t, get(t, r.h, "?page=tables"), removalsLabel)
+		require.Equal(t, link, linkIn(t, get(t, r.h, customersLink), removalsLabel))
+		page := get(t, r.h, link)
+		require.Contains(t, plain(page), `1 customers Jan 1 00:00:00 {"Email":"c1@x","Age":1001,"Tags":["a"]}`)
+		require.Contains(t, press(t, r.h, linkIn(t, page, "1"), "Undo"), "The record was restored.")
+		require.NotContains(t, get(t, r.h, "?page=tables"), removalsLabel)
+	})
+}
+
+func TestListOmitsRemovalsThatCannotBeUndone(t *testing.T) {
+	const link = "?page=" + removalsPage
+	runRemovalTest(t, time.Minute, func(t *testing.T, r removalTest) {
+		require.NoError(t, r.customers.Set(t.Context(), 1, customer{Email: "new@x"}))
+		require.NotContains(t, get(t, r.h, link), "c1@x")
+		must(r.customers.Remove(t.Context(), 1))
+		require.Contains(t, get(t, r.h, link), "c1@x")
+		time.Sleep(time.Minute)
+		require.NotContains(t, get(t, r.h, link), "c1@x")
+	})
+}
+
+func TestRemovalsOfAnUnreadableTableAreListed(t *testing.T) {
+	runRemovalTest(t, 0, func(t *testing.T, r removalTest) {
+		set(t, r.store, r.customers.Keys()[0], "not a table")
+		require.Regexp(t, "c1@x.* The table cannot be read", plain(get(t, r.h, "?page="+removalsPage)))
+	})
+}
+
+func TestRemovalsArePagedLatestFirst(t *testing.T) {
+	testenv.Sequential(t)
+	s := newStore(t, store.Options{Logger: slog.New(slog.DiscardHandler)})
+	h := loggedIn(newHandler(t, s, manageTables))
+	customers := addCustomers(t, s, recordsPerPage+1)
+	require.NoError(t, customers.Set(t.Context(), 1, customer{Email: "c1@x", Tags: hostile}))
+	var want []string
+	for id := 1; id <= recordsPerPage+1; id++ {
+		link := customerLink(t, h, strconv.Itoa(id))
+		post(h, link, formOf(t, get(t, h, link), "Remove this"))
+		want = append(want, "c"+strconv.Itoa(id)+"@x")
+	}
+	slices.Reverse(want)
+	require.Equal(t, want, matches(`c\d+@x`, allPages(t, h, "?page="+removalsPage)))
+	require.NotRegexp(t, injected, get(t, h, "?page="+removalsPage+"&from=50"))
+	require.Contains(t, get(t, h, "?page="+removalsPage+"&from=18446744073709551615"), "no removal")
 }

@@ -25,19 +25,21 @@ const (
 
 type keyView struct {
 	keyRow
-	Encoding    string
-	ShowValues  bool
-	Raw         bool
-	String      *decoded
-	Columns     columns
-	Elements    []element
-	Omitted     int    // elements of this page that exceed the limits
-	Back        string // link to the list of keys
-	Toggle      string // link to this page with Raw inverted
-	First, Next string // links to other pages of elements, or ""
+	Encoding   string
+	ShowValues bool
+	Raw        bool
+	String     *decoded
+	Columns    columns
+	Elements   []element
+	Omitted    int    // elements of this page that exceed the limits
+	Back       string // link to the list of keys
+	Toggle     string // link to this page with Raw inverted
+	pager
 
 	value  clipped // of a value that is not shown as a table
 	budget int     // the rest of pageBytes
+
+	previous, last position // the starts of those pages of a stream
 }
 
 // columns holds the headings of a table of elements. An empty heading omits the column.
@@ -71,6 +73,10 @@ func (h *Handler) key(query url.Values) (*keyView, error) {
 	if from.seq, err = number(query, "seq", 10); err != nil {
 		return nil, err
 	}
+	trail, err := parseTrail(query)
+	if err != nil {
+		return nil, err
+	}
 	var view *keyView
 	now := h.eng.Now()
 	cutoff := h.eng.ExpiryCutoff()
@@ -97,14 +103,36 @@ func (h *Handler) key(query url.Values) (*keyView, error) {
 	view.Raw = query.Has("raw")
 	view.decode()
 	view.Back = "?page=keys&db=" + strconv.Itoa(db)
-	view.Toggle = view.link(from, !view.Raw)
-	if from != (position{}) {
-		view.First = view.link(position{}, view.Raw)
-	}
-	if next != (position{}) {
-		view.Next = view.link(next, view.Raw)
-	}
+	view.Toggle = view.link(from, !view.Raw) + trail.query()
+	view.pager = view.pagerOf(from, next, trail)
 	return view, nil
+}
+
+// pagerOf returns the links for the page from one position to the next.
+func (v *keyView) pagerOf(from, next position, t trail) (p pager) {
+	link := func(cursor uint64) string { return v.link(position{cursor: cursor}, v.Raw) }
+	switch v.Kind {
+	case engine.Set, engine.Hash:
+		return t.pager(from.cursor, next.cursor, link)
+	case engine.Stream:
+		if from != (position{}) {
+			p.First = link(0)
+			p.Previous = v.link(v.previous, v.Raw)
+		}
+		if next != (position{}) {
+			p.Next = v.link(next, v.Raw)
+			p.Last = v.link(v.last, v.Raw)
+		}
+		return p
+	}
+
+	// The collection may have shrunk since the link was made.
+	length := uint64(v.Length)
+	p = indexPager(min(from.cursor, length), next.cursor, elementsPerPage, link)
+	if p.Next != "" {
+		p.Last = link(max((length-1)/elementsPerPage*elementsPerPage, next.cursor))
+	}
+	return p
 }
 
 // A position is the start of a page of elements: an index, a scan cursor, or the two parts of a stream ID.
@@ -178,6 +206,8 @@ func (v *keyView) copyValue(entry *engine.Entry, from position, cutoff int64) (n
 	case engine.Stream:
 		v.Columns = columns{Label: "ID", Field: "Field", Value: "Value"}
 		next = v.copyStream(entry.Stream(), from)
+		v.previous = pageBefore(entry.Stream(), from)
+		v.last = pageBefore(entry.Stream(), position{math.MaxUint64, math.MaxUint64})
 	case engine.JSON:
 		next = v.copyJSON(entry.JSON().Root(), index)
 	case engine.Bloom:
@@ -237,4 +267,29 @@ func (v *keyView) copyStream(s *stream.Stream, from position) (next position) {
 			return true
 		})
 	return next
+}
+
+// pageBefore returns the start of the page of s that ends before the position end. It has the limits of copyStream.
+func pageBefore(s *stream.Stream, end position) (start position) {
+	endID := stream.ID{Ms: end.cursor, Seq: end.seq}
+	var entries, rows int
+	isFull := false
+	s.Backward(stream.ID{}, endID, func(e *stream.Entry) bool {
+		if e.ID == endID {
+			return true
+		}
+		if entries > 0 { // copyStream reserves maxStreamFields for the last entry
+			rows += min(e.Len(), maxStreamFields)
+		}
+		entries++
+		isFull = entries > elementsPerPage || rows+maxStreamFields > maxElements
+		if !isFull {
+			start = position{e.ID.Ms, e.ID.Seq}
+		}
+		return !isFull
+	})
+	if !isFull {
+		return position{} // the first page
+	}
+	return start
 }

@@ -133,10 +133,10 @@ func TestPageManagesQueueOfAnotherProcess(t *testing.T) {
 
 func TestPageReportsFailedAction(t *testing.T) {
 	for want, fault := range map[string]redistest.Fault{
-		"It may have taken effect": {Delay: time.Minute},
-		"The store is unavailable": {Error: redistest.Loading},
-		"The store is a replica":   {Command: "evalsha", Error: redistest.ReadOnly},
-		"memory is full":           {Command: "evalsha", Error: redistest.OutOfMemory},
+		"timed out.</strong> It may have taken effect": {Delay: time.Minute},
+		"The store is unavailable":                     {Error: redistest.Loading},
+		"The store is a replica":                       {Command: "evalsha", Error: redistest.ReadOnly},
+		"memory is full":                               {Command: "evalsha", Error: redistest.OutOfMemory},
 	} {
 		t.Run(want, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
