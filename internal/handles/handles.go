@@ -22,6 +22,8 @@ type Registry struct {
 	CopyChecks     CopyChecks
 	EvictionChecks EvictionChecks
 
+	rateLimits Lazy
+
 	// The state of packages scripting and server. Naming its types here would link those packages into every store.
 	Scripts, Servers Lazy
 

@@ -42,12 +42,15 @@ func (b *breaker) reset() {
 	}
 }
 
-// allowWithin is Allow with a timeout. It reports whether the call was a slow failure, and otherwise closes the
+// allowWithin takes one token, with a timeout. It reports whether the call was a slow failure, and otherwise closes the
 // breaker.
-func (l *Limiter) allowWithin(ctx context.Context, key string, timeout time.Duration) (r Result, slow bool, err error) {
+func (l *Limiter) allowWithin(
+	ctx context.Context, key string, timeout time.Duration,
+) (r reservation, slow bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if r, err = l.Allow(ctx, key); err != nil {
+	if r, err = l.reserve(ctx, key, 1, 0); err != nil {
+		err = l.wrap(err)
 		deadline, _ := ctx.Deadline()
 		slow = timeout-timeUntil(deadline) >= min(timeout, slowFailure)
 	}

@@ -3,9 +3,6 @@
 
 local gapFormat = '>dddd'
 
-local key = KEYS[1]
-local gaps = KEYS[2]
-
 local time = redis.pcall('TIME')
 if time.err then
 	return redis.error_reply('NOTIME Reside cannot call TIME') -- see command.NoTime
@@ -13,7 +10,7 @@ end
 
 -- readState returns the current time, the time at which the bucket is full and its fraction, and the time of the last
 -- write. It returns nil if the key does not hold a state.
-local function readState(unit)
+local function readState(key, unit)
 	local stored = redis.call('GET', key)
 	if not stored then
 		return nil
@@ -31,7 +28,7 @@ local function before(a, aFrac, b, bFrac)
 end
 
 -- pruneGaps deletes the gaps that are in the past, or that end after the state and so belong to a deleted one.
-local function pruneGaps(now, full)
+local function pruneGaps(gaps, now, full)
 	if redis.call('EXISTS', gaps) == 1 then
 		redis.call('ZREMRANGEBYSCORE', gaps, '-inf', now - 1)
 		redis.call('ZREMRANGEBYSCORE', gaps, full + 1, '+inf')
@@ -39,7 +36,7 @@ local function pruneGaps(now, full)
 end
 
 -- addGap adds a gap. debt is the microseconds until the bucket is full, after which no gap is needed.
-local function addGap(from, fromFrac, to, toFrac, debt)
+local function addGap(gaps, from, fromFrac, to, toFrac, debt)
 	redis.call('ZADD', gaps, to, struct.pack(gapFormat, from, fromFrac, to, toFrac))
 	redis.call('PEXPIRE', gaps, string.format('%d', debt / 1000 + 2))
 end

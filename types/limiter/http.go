@@ -39,7 +39,7 @@ type HTTPOptions struct {
 //	X-RateLimit-Reset                             the Unix time at which the bucket is full
 //	Retry-After                                   the seconds until the next token, if the request is denied
 //
-// If a request passes through several limits, the first five headers describe the one with the fewest tokens left.
+// If a request is subject to several limits, the first five headers describe the one with the fewest tokens left.
 //
 // Like [http.Handle], Middleware panics if its arguments are invalid: next or o.Key is nil, or o.Timeout is too short.
 // It also panics if next is the middleware of another limit with the same prefix, which would refill l's buckets.
@@ -56,7 +56,7 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	}
 	if inner, ok := next.(*middleware); ok && l.conflictsWith(inner.limiter) {
 		panic("limiter: Middleware: two limits share their buckets, so only the higher would apply; " +
-			"give each its own prefix")
+			"pass both to one call of limiter.New, or give each its own prefix")
 	}
 	if o.Denied == nil {
 		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -67,11 +67,6 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 		o.OnError = func(*http.Request, error) bool { return false }
 	}
 	return &middleware{limiter: l, next: next, HTTPOptions: o}
-}
-
-// conflictsWith reports whether l and other apply different limits to the same buckets.
-func (l *Limiter) conflictsWith(other *Limiter) bool {
-	return l.store == other.store && l.prefix == other.prefix && l.layout != other.layout
 }
 
 type middleware struct {
@@ -101,7 +96,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	l.setHeaders(w.Header(), result)
-	if result.Allowed {
+	if result.granted {
 		m.next.ServeHTTP(w, r)
 	} else {
 		m.Denied.ServeHTTP(w, r)
@@ -120,24 +115,35 @@ func (m *middleware) serveUnchecked(w http.ResponseWriter, r *http.Request, err 
 
 func fail(w http.ResponseWriter, status int) { http.Error(w, http.StatusText(status), status) }
 
-// setHeaders describes r in h, unless h describes a tighter limit.
-func (l *Limiter) setHeaders(h http.Header, r Result) {
-	const roundUp = time.Second - 1
-	seconds := func(d time.Duration) int64 { return int64((d + roundUp) / time.Second) }
-	if !r.Allowed {
-		h.Set("Retry-After", strconv.FormatInt(seconds(r.RetryAfter), 10))
+// roundUp is added to a time before it is truncated to seconds.
+const roundUp = time.Second - 1
+
+func seconds(d time.Duration) int64 { return int64((d + roundUp) / time.Second) }
+
+// setHeaders describes r in h.
+func (l *Limiter) setHeaders(h http.Header, r reservation) {
+	if !r.granted {
+		h.Set("Retry-After", strconv.FormatInt(seconds(r.delay), 10))
 	}
-	if hasTighterLimit(h, r.Remaining, seconds(r.ResetAfter)) {
+	for i := range l.numRules() {
+		l.describeBucket(h, l.ruleAt(i), r.chargeAt(i).after.debt)
+	}
+}
+
+// describeBucket describes a bucket with the given debt in h, unless h describes a tighter limit.
+func (l *Limiter) describeBucket(h http.Header, r *rule, debt span) {
+	tokens, reset := r.status(debt)
+	if hasTighterLimit(h, tokens, seconds(reset)) {
 		return
 	}
-	limit := strconv.Itoa(l.burst)
-	remaining := strconv.Itoa(r.Remaining)
+	limit := strconv.Itoa(r.burst)
+	remaining := strconv.Itoa(tokens)
 	h.Set("Ratelimit-Limit", limit)
 	h.Set("Ratelimit-Remaining", remaining)
-	h.Set("Ratelimit-Reset", strconv.FormatInt(seconds(r.ResetAfter), 10))
+	h.Set("Ratelimit-Reset", strconv.FormatInt(seconds(reset), 10))
 	h.Set("X-Ratelimit-Limit", limit)
 	h.Set("X-Ratelimit-Remaining", remaining)
-	h.Set("X-Ratelimit-Reset", strconv.FormatInt(bridge.Engine(l.store).Wall().Add(r.ResetAfter+roundUp).Unix(), 10))
+	h.Set("X-Ratelimit-Reset", strconv.FormatInt(bridge.Engine(l.store).Wall().Add(reset+roundUp).Unix(), 10))
 }
 
 // hasTighterLimit reports whether h describes a limit that has fewer tokens left, or as many and a later reset.

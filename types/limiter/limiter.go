@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/handles"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -30,62 +31,113 @@ type Limit struct {
 	Burst int
 }
 
-// A Result is the decision about one request, and the state of the key's bucket after it.
+// A Result is the decision about one request, and the state of the key's buckets after it.
 type Result struct {
 	Allowed    bool          // the tokens were taken
-	Remaining  int           // the number of whole tokens left
+	Remaining  int           // the number of whole tokens left, in the bucket that has the fewest
 	RetryAfter time.Duration // the time until the same request can be allowed; 0 if it was allowed
-	ResetAfter time.Duration // the time until the bucket is full
+	ResetAfter time.Duration // the time until all buckets are full
 }
 
-// A Limiter applies one limit to each key separately. It is safe for concurrent use. The buckets are in the store.
+// A Limiter applies its limits to each key separately. It is safe for concurrent use. The buckets are in the store.
 type Limiter struct {
-	store    *store.Store
-	prefix   string
+	store   *store.Store
+	prefix  string
+	rule           // the first limit
+	more    []rule // the others
+	breaker breaker
+}
+
+// A rule is a valid Limit.
+type rule struct {
 	burst    int
 	interval interval
 	capacity span // the duration of the burst
 	layout   layout
-	breaker  breaker
+
+	id  handles.RateLimit
+	use *handles.PrefixUse
 }
 
-// New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If limit is
-// invalid, the error matches store.ErrOptions.
+// maxLimits bounds the work of a script, and gives each limit a number of one digit.
+const maxLimits = 8
+
+// New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If a limit is
+// invalid, or there are not 1 to 8 of them, the error matches store.ErrOptions.
+//
+// Several limits, such as 5 a minute and 20 a day, apply together and atomically: a call takes its tokens from the
+// bucket of each limit, or from none. Buckets belong to positions in the list, so add a new limit at the end.
 //
 // A bucket that was used under another limit lacks the same number of tokens, up to the new burst, and refills at the
-// new rate.
-func New(s *store.Store, prefix string, limit Limit) (*Limiter, error) {
+// new rate. Two limiters with different limits therefore must not check the same key, or neither limit would hold. If
+// a program keeps alternating them on one key of s, calls fail with store.ErrOptions after a few dozen.
+func New(s *store.Store, prefix string, limits ...Limit) (*Limiter, error) {
+	if len(limits) == 0 || len(limits) > maxLimits {
+		return nil, fmt.Errorf("limiter: %w: New needs 1 to %d limits, not %d", store.ErrOptions, maxLimits, len(limits))
+	}
+	l := &Limiter{store: s, prefix: prefix, more: make([]rule, len(limits)-1)}
+	for i, limit := range limits {
+		var err error
+		if *l.ruleAt(i), err = newRule(limit); err != nil {
+			return nil, err
+		}
+	}
+	if s != nil {
+		l.declare()
+	}
+	return l, nil
+}
+
+func newRule(limit Limit) (rule, error) {
 	limit.Per = cmp.Or(limit.Per, time.Second)
 	limit.Burst = cmp.Or(limit.Burst, limit.Rate)
 	i, err := newInterval(limit)
 	if err != nil {
-		return nil, err
+		return rule{}, err
 	}
-	return &Limiter{
-		store:    s,
-		prefix:   prefix,
-		burst:    limit.Burst,
-		interval: i,
-		capacity: i.times(limit.Burst),
-		layout:   newLayout(i, limit.Burst),
-	}, nil
+	return rule{burst: limit.Burst, interval: i, capacity: i.times(limit.Burst), layout: newLayout(i, limit.Burst)}, nil
 }
 
-// Allow takes one token from key's bucket, if it has one. A denial is not an error.
+// numRules returns the number of limits.
+func (l *Limiter) numRules() int { return 1 + len(l.more) }
+
+// ruleAt returns the limit with the index i.
+func (l *Limiter) ruleAt(i int) *rule {
+	if i == 0 {
+		return &l.rule
+	}
+	return &l.more[i-1]
+}
+
+// slack returns the greatest debt at which n tokens are available.
+func (r *rule) slack(n int) span { return r.interval.times(r.burst - n) }
+
+// status returns the number of whole tokens in a bucket with the given debt, and the time until it is full.
+func (r *rule) status(debt span) (remaining int, reset time.Duration) {
+	if r.capacity.exceeds(debt) {
+		remaining = r.burst - r.interval.count(debt)
+	}
+	return remaining, debt.minus(span{})
+}
+
+// Allow takes one token from each of key's buckets, if they all have one. A denial is not an error.
 func (l *Limiter) Allow(ctx context.Context, key string) (Result, error) {
 	return l.AllowN(ctx, key, 1)
 }
 
-// AllowN takes n tokens from key's bucket, or none if it has fewer. With n = 0 it only reports the bucket's state. The
-// result is also valid with store.ErrNotDurable.
+// AllowN takes n tokens from each of key's buckets, or none if one has fewer. With n = 0 it only reports their state.
+// The result is also valid with store.ErrNotDurable.
 func (l *Limiter) AllowN(ctx context.Context, key string, n int) (Result, error) {
 	r, err := l.reserve(ctx, key, n, 0)
 	if failed(err) {
 		return Result{}, l.wrap(err)
 	}
-	result := Result{Allowed: r.granted, RetryAfter: r.delay, ResetAfter: r.after.debt.minus(span{})}
-	if l.capacity.exceeds(r.after.debt) {
-		result.Remaining = l.burst - l.interval.count(r.after.debt)
+	result := Result{Allowed: r.granted, RetryAfter: r.delay}
+	result.Remaining, result.ResetAfter = l.status(r.after.debt)
+	for i := range r.more {
+		remaining, reset := l.more[i].status(r.more[i].after.debt)
+		result.Remaining = min(result.Remaining, remaining)
+		result.ResetAfter = max(result.ResetAfter, reset)
 	}
 	if err != nil {
 		return result, l.wrap(err)
@@ -98,19 +150,37 @@ func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // A reservation is the outcome of a request.
 type reservation struct {
-	granted       bool
-	delay         time.Duration // the time until the tokens are available
-	before, after state
+	granted bool
+	delay   time.Duration // the time until the tokens are available
+	charge                // of the first limit
+	more    []charge      // of the others
+}
+
+// A charge is the effect of a request on one bucket.
+type charge struct{ before, after state }
+
+// chargeAt returns the charge of the limit with the index i.
+func (r *reservation) chargeAt(i int) *charge {
+	if i == 0 {
+		return &r.charge
+	}
+	return &r.more[i-1]
 }
 
 // reserve takes n tokens if they are available within maxDelay. If the store has taken them but has not confirmed
 // the write, reserve returns both the reservation and an error.
 func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.Duration) (reservation, error) {
+	if len(l.more) > 0 {
+		return l.reserveAll(ctx, key, n, maxDelay)
+	}
 	if n < 0 || n > l.burst {
-		return reservation{}, fmt.Errorf("%w: requested %d, and the burst is %d", ErrTokens, n, l.burst)
+		return reservation{}, l.errTokens(n)
+	}
+	if l.use.Mixed() && l.alternates(key, 0) {
+		return reservation{}, errAlternates
 	}
 	cost := l.interval.times(n)
-	slack := l.interval.times(l.burst - n)
+	slack := l.slack(n)
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
 	var r reservation
 	var err error
@@ -127,6 +197,10 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	}
 	r.delay = r.before.debt.minus(slack)
 	return r, err
+}
+
+func (r *rule) errTokens(n int) error {
+	return fmt.Errorf("%w: requested %d, and the burst is %d", ErrTokens, n, r.burst)
 }
 
 // log reports a failure that the caller does not receive. Like wrap, it omits the key.

@@ -23,12 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func newLimiter(t *testing.T, clock store.Clock, limit limiter.Limit) (*limiter.Limiter, *store.Store) {
+func newLimiter(t *testing.T, clock store.Clock, limits ...limiter.Limit) (*limiter.Limiter, *store.Store) {
 	s := store.New(store.Options{Clock: clock})
 	t.Cleanup(func() { _ = s.Close() })
-	l, err := limiter.New(s, "rate:", limit)
-	require.NoError(t, err)
-	return l, s
+	return limiterOn(t, s, limits...), s
 }
 
 func allow(t *testing.T, l *limiter.Limiter, n int) limiter.Result {

@@ -4,13 +4,15 @@
 --
 -- ARGV[1] is seven doubles: the start and the end of the range, and the three numbers of a layout. The reply is 0.
 
+local key = KEYS[1]
+local gaps = KEYS[2]
 local from, fromFrac, to, toFrac, unit, capacity, interval = struct.unpack('<ddddddd', ARGV[1])
 
-local now, full, fullFrac, writtenAt = readState(unit)
+local now, full, fullFrac, writtenAt = readState(key, unit)
 if not now then
 	return 0
 end
-pruneGaps(now, full)
+pruneGaps(gaps, now, full)
 if to < now or before(full, fullFrac, to, toFrac) then
 	return 0
 end
@@ -32,7 +34,7 @@ for _, gap in ipairs(neighbors) do
 end
 
 if before(to, toFrac, full, fullFrac) then
-	addGap(from, fromFrac, to, toFrac, full - now)
+	addGap(gaps, from, fromFrac, to, toFrac, full - now)
 	return 0
 end
 

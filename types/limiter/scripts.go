@@ -10,6 +10,12 @@ import (
 var (
 	//go:embed state.lua
 	stateSource string
+	//go:embed debt.lua
+	debtSource string
+	//go:embed charge.lua
+	chargeSource string
+	//go:embed take_all.lua
+	takeAllSource string
 	//go:embed take.lua
 	takeSource string
 	//go:embed gaps.lua
@@ -21,7 +27,8 @@ var (
 )
 
 var (
-	takeScript   = scriptrun.New(stateSource + takeSource)
-	refundScript = scriptrun.New(stateSource + gapsSource + refundSource)
-	claimScript  = scriptrun.New(stateSource + gapsSource + claimSource)
+	takeScript    = scriptrun.New(stateSource + debtSource + takeSource)
+	takeAllScript = scriptrun.New(stateSource + debtSource + chargeSource + takeAllSource)
+	refundScript  = scriptrun.New(stateSource + gapsSource + refundSource)
+	claimScript   = scriptrun.New(stateSource + gapsSource + chargeSource + claimSource)
 )

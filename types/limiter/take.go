@@ -46,18 +46,24 @@ func (l *Limiter) runScript(ctx context.Context, key string, q request) (after s
 	return q.layout.decodeReply(scriptrun.Run[string](ctx, l.store, takeScript, keys, args))
 }
 
-// decodeReply decodes the results of takeScript or claimScript.
+// decodeReply decodes the results of takeScript.
 func (f layout) decodeReply(reply string, err error) (after state, granted bool, _ error) {
 	if failed(err) || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}
 	b := []byte(reply)
-	after = state{number(b, 0), span{number(b, 1), number(b, 2)}}
+	after = replyState(b)
 	if word, interval := lastFields(b); interval >= minInterval {
 		after.debt.frac = int64(word>>1) * f.unit
 	}
-	return after, binary.LittleEndian.Uint16(b) == magic, err
+	return after, hasMagic(b), err
 }
+
+// replyState decodes the state without a limit that b begins with.
+func replyState(b []byte) state { return state{number(b, 0), span{number(b, 1), number(b, 2)}} }
+
+// hasMagic reports whether the reply b begins with the magic number, which means that the request was granted.
+func hasMagic(b []byte) bool { return binary.LittleEndian.Uint16(b) == magic }
 
 // runFast applies q to k on the engine's fast path. If ok is false, nothing has changed.
 func (q request) runFast(ctx context.Context, e *engine.Engine, k *engine.Key) (d decision, m engine.CommitPoint, ok bool) {

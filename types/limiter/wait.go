@@ -21,7 +21,7 @@ const firstRecheck = time.Second
 // Wait is WaitN for one token.
 func (l *Limiter) Wait(ctx context.Context, key string) error { return l.WaitN(ctx, key, 1) }
 
-// WaitN reserves the next n tokens of key's bucket, and waits until they have been refilled. Waiters in all processes
+// WaitN reserves the next n tokens of key's buckets, and waits until they have been refilled. Waiters in all processes
 // therefore proceed in order of arrival, and Allow is denied while any of them waits.
 //
 // If the wait would last beyond ctx's deadline, WaitN reserves nothing and immediately returns an error that matches
@@ -108,7 +108,7 @@ func (w waiter) sleep(ctx context.Context, r reservation) (reservation, error) {
 
 // findEarlier tries to reserve tokens that are available before those of r. It does not cancel r.
 func (w waiter) findEarlier(ctx context.Context, r reservation) (earlier reservation, ok bool) {
-	if w.tokens == 0 || !r.before.debt.exceeds(w.capacity) { // no waiter was ahead of r
+	if w.tokens == 0 || !w.followsWaiter(r) {
 		return reservation{}, false
 	}
 	earlier, err := w.request(ctx, &r)

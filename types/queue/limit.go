@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/residedb/reside/internal/handles"
+	"github.com/residedb/reside/store"
 )
 
 // A Limit is a rate limit for the jobs of a queue that have the same key. It holds across all processes, and each
@@ -16,7 +19,9 @@ import (
 // to detect a lack of workers. The jobs of one key start in about the order in which they were added. Keys take turns
 // with each other and with the jobs that have no limit.
 //
-// A job keeps the limit that it was added with, so a new rate applies once the key's earlier jobs have started.
+// A job keeps the limit that it was added with, so a new rate applies once the key's earlier jobs have started. Jobs
+// with different limits need different keys, because the higher limit would refill the lower. If a program keeps
+// alternating limits for one key, adding its jobs fails with store.ErrOptions after a few dozen.
 type Limit struct {
 	// Key identifies the jobs that share the limit, such as those of one tenant. It may be empty.
 	Key string
@@ -47,4 +52,18 @@ func (l Limit) encode() (string, error) {
 	sum := sha256.Sum256([]byte(l.Key))
 	score := heldScore + 1 + binary.BigEndian.Uint64(sum[:])%heldScore
 	return fmt.Sprintf("%d,%d,%d,%d", score, l.Rate, millis(per), cmp.Or(l.Burst, l.Rate)), nil
+}
+
+// checkAlternation records the use of l, and fails if it keeps taking turns with another on its key.
+func (q *queue) checkAlternation(l Limit) error {
+	if l == (Limit{}) {
+		return nil
+	}
+	limits := q.handles.RateLimits()
+	id := limits.Identify(int64(l.Rate), millis(cmp.Or(l.Per, time.Second)), int64(cmp.Or(l.Burst, l.Rate)))
+	if !limits.Alternates(handles.Bucket{DB: q.db, Prefix: q.keys[readyKey], Key: l.Key}, id, q.eng.Wall()) {
+		return nil
+	}
+	return fmt.Errorf("%w: the program keeps alternating different limits for one Limit.Key, so that the lower does "+
+		"not hold; give each limit its own Key", store.ErrOptions)
 }

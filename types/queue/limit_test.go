@@ -99,6 +99,22 @@ func TestCanceledBacklogDoesNotDelayNewJobs(t *testing.T) {
 	})
 }
 
+func TestAlternatingLimitsOfOneKeyFail(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		for i := range 100 {
+			addWith(t, q, i, JobOptions{Limit: Limit{Key: []string{"a", "b"}[i%2], Rate: 1 + i%2}})
+			addWith(t, q, i, JobOptions{Limit: Limit{Key: "changed", Rate: 1 + i/10%2}})
+		}
+		var err error
+		for i := 0; err == nil && i < 100; i++ {
+			_, err = q.AddWith(t.Context(), i, JobOptions{Limit: Limit{Rate: 1 + i%2}})
+		}
+		require.ErrorIs(t, err, store.ErrOptions)
+		require.ErrorContains(t, err, "give each limit its own Key")
+	})
+}
+
 func TestOldestAgeGrowsOnlyIfLimitedJobsLackWorkers(t *testing.T) {
 	for name, c := range map[string]struct {
 		limit   Limit

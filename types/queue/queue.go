@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
@@ -155,7 +156,7 @@ func (q *queue) annotate(op string, err error) error {
 }
 
 func (q *queue) reword(err error) error {
-	pattern := strings.TrimSuffix(q.keys[readyKey], "ready") + "*"
+	pattern := glob.Prefix(strings.TrimSuffix(q.keys[readyKey], "ready"))
 	return scripterr.Reword(err, fmt.Sprintf("one of the keys %.100q", pattern))
 }
 

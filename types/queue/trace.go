@@ -11,6 +11,10 @@ import (
 
 // prepareTraced is like prepare, but adds the trace context of ctx to the job's headers if it fits.
 func (q *queue) prepareTraced(ctx context.Context, o JobOptions, encode encodeFunc) (newJob, error) {
+	// This check records the call, so it cannot be part of prepare, which may run twice.
+	if err := q.checkAlternation(o.Limit); err != nil {
+		return newJob{}, err
+	}
 	if t := q.handles.Tracer(); t != nil {
 		traced := o
 		traced.Headers = t.Inject(ctx, o.Headers)

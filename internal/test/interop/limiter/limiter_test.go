@@ -33,15 +33,15 @@ func TestOtherVersions(t *testing.T) {
 func runCases(t *testing.T, b backend.Backend) {
 	for name, test := range map[string]func(*testing.T, backend.Backend){
 		"burst": burst, "concurrent": concurrent, "large numbers": largeNumbers, "wait": wait, "bad input": badInput,
-		"canceled waiters": canceledWaiters,
+		"canceled waiters": canceledWaiters, "several limits": severalLimits, "alternation": alternation,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
 }
 
 // newLimiter returns a limiter whose prefix is the name of the test.
-func newLimiter(t *testing.T, s *store.Store, limit limiter.Limit) *limiter.Limiter {
-	l, err := limiter.New(s, t.Name(), limit)
+func newLimiter(t *testing.T, s *store.Store, limits ...limiter.Limit) *limiter.Limiter {
+	l, err := limiter.New(s, t.Name(), limits...)
 	require.NoError(t, err)
 	return l
 }
@@ -66,6 +66,41 @@ func burst(t *testing.T, b backend.Backend) {
 		require.NoError(t, err)
 		require.Equal(t, 3*year, ttl.Round(24*time.Hour))
 	}
+}
+
+func severalLimits(t *testing.T, b backend.Backend) {
+	s := b.Open(t)
+	loose := limiter.Limit{Rate: 5, Per: year}
+	l := newLimiter(t, s, loose, limiter.Limit{Rate: 3, Per: year})
+	first := newLimiter(t, b.Open(t), loose)
+	for _, key := range []string{"a", "", "{}", "}{", "{tag}"} {
+		require.Equal(t, 1, allow(t, l, key, 2).Remaining)
+		require.False(t, allow(t, l, key, 2).Allowed)
+		require.Equal(t, 3, allow(t, first, key, 0).Remaining, "expected the denial to take no tokens")
+	}
+
+	// The second waiter follows the first, so it also looks for gaps.
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	for waiters := 1; waiters <= 2; waiters++ {
+		wg.Go(func() { assert.ErrorIs(t, l.WaitN(ctx, "a", 3), context.Canceled) })
+		require.Eventually(t, func() bool {
+			return allow(t, l, "a", 0).ResetAfter > time.Duration(waiters)*year
+		}, testenv.HangTimeout, time.Millisecond)
+	}
+	cancel()
+	wg.Wait()
+	require.Eventually(t, func() bool { return allow(t, l, "a", 0).Remaining == 1 }, testenv.HangTimeout, time.Millisecond)
+	require.Equal(t, 3, allow(t, first, "a", 0).Remaining)
+}
+
+func alternation(t *testing.T, b backend.Backend) {
+	s := b.Open(t)
+	var err error
+	for i := 0; err == nil && i < 1000; i++ {
+		_, err = newLimiter(t, s, limiter.Limit{Rate: 1 + i%2}).Allow(t.Context(), "k")
+	}
+	require.ErrorIs(t, err, store.ErrOptions)
 }
 
 func concurrent(t *testing.T, b backend.Backend) {
