@@ -67,7 +67,7 @@ func ExampleOpenReadOnly() {
 }
 
 // This example deletes the keys that have a prefix.
-func ExampleStore_DeleteMatching() {
+func ExampleStore_DeletePrefix() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -77,7 +77,7 @@ func ExampleStore_DeleteMatching() {
 		}
 	}
 
-	fmt.Println(s.DeleteMatching(ctx, "user:*"))
+	fmt.Println(s.DeletePrefix(ctx, "user:"))
 	fmt.Println(s.Keys(ctx, "*"))
 	// Output:
 	// 2 <nil>

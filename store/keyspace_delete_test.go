@@ -63,3 +63,21 @@ func TestDeleteMatchingReturnsCountWithError(t *testing.T) {
 	require.Positive(t, left)
 	require.EqualValues(t, keys, deleted+left)
 }
+
+func TestDeletePrefixRefusesEmptyPrefix(t *testing.T) {
+	s := newStore(t)
+	put(t, s, "key")
+	_, err := s.DeletePrefix(t.Context(), "")
+	require.ErrorIs(t, err, store.ErrOptions)
+	require.EqualValues(t, 1, must(s.Len(t.Context())))
+}
+
+func TestDeletePrefixNamesTenOfManyQueues(t *testing.T) {
+	s := newStore(t)
+	for i := range 30 {
+		put(t, s, "app:queue:{"+strconv.Itoa(i)+"}:paused")
+	}
+	_, err := s.DeletePrefix(t.Context(), "app:")
+	require.ErrorIs(t, err, store.ErrSpared)
+	require.Regexp(t, `: (queue "\d+" with the prefix "app:", ){10}and others;`, err.Error())
+}

@@ -39,6 +39,9 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 // bytes, ? any one byte, [a-z] a byte in the class and [^a] a byte outside it, and \ escapes the next byte. Keys
 // locks the whole store while it examines every key; Scan does not. O(n).
 //
+// Do not build a pattern from a name or other text, which may contain these characters. Use the literal
+// ScanOptions.Prefix instead.
+//
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
 	if shards := k.target().LocalShards(); shards != nil {

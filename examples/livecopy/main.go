@@ -2,7 +2,7 @@
 // latency of a local read with that of a round trip. It does not write to the server.
 //
 //	redis-cli ZADD leaderboard 310 ada 290 bob 450 cy
-//	go run ./examples/livecopy -addr localhost:6379 -key leaderboard
+//	go run ./examples/livecopy -addr localhost:6379
 //
 // Like redis-cli, it reads the password from REDISCLI_AUTH.
 package main
@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"sync"
 	"time"
 
@@ -24,21 +23,22 @@ import (
 	"github.com/residedb/reside/types"
 )
 
+// key is the name of the sorted set. It has no wildcards, so as a pattern it selects only that key.
+const key = "leaderboard"
+
 func main() {
 	addr := flag.String("addr", "localhost:6379", "`host:port` of the server")
-	key := flag.String("key", "leaderboard", "`name` of a sorted set on the server")
 	flag.Parse()
-	if err := run(context.Background(), *addr, os.Getenv("REDISCLI_AUTH"), *key, os.Stdout); err != nil {
+	if err := run(context.Background(), *addr, os.Getenv("REDISCLI_AUTH"), os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "livecopy:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, addr, password, key string, out io.Writer) error {
+func run(ctx context.Context, addr, password string, out io.Writer) error {
 	s := store.New(store.Options{Follower: true})
 	defer func() { _ = s.Close() }() // also stops replication
-	// A backslash escapes a character in Redis's glob patterns, too.
-	if err := follow(ctx, s, psync.Options{Address: addr, Password: password, Patterns: []string{regexp.QuoteMeta(key)}}, out); err != nil {
+	if err := follow(ctx, s, psync.Options{Address: addr, Password: password, Patterns: []string{key}}, out); err != nil {
 		return err
 	}
 	board := types.NewZSet[string](s, key)

@@ -51,11 +51,22 @@ func TestDeleteMatchingSparesTablesQueuesAndLocks(t *testing.T) {
 				pairs = append(pairs, types.Pair[string, int]{Key: fmt.Sprint("user:", i), Value: i})
 			}
 			require.NoError(t, types.SetMany(ctx, s, pairs...))
-			require.EqualValues(t, keys, must(s.DeleteMatching(ctx, "*")))
+			deleted, err := s.DeleteMatching(ctx, "*")
+			require.EqualValues(t, keys, deleted)
+			require.ErrorIs(t, err, store.ErrSpared)
+			require.ErrorContains(t, err, `: queue "mail" with the prefix "user:", table "users";`)
+			require.Zero(t, must(s.DeletePrefix(ctx, "user:lock")))
 
 			require.ElementsMatch(t, before, must(s.Keys(ctx, "*")))
 			require.Equal(t, []string{"ada"}, must(users.Values(ctx, users.ByKey())))
 			require.EqualValues(t, 1, must(jobs.Stats(ctx)).Ready)
+
+			// After the error's remedies only the lock is spared, which is no error.
+			require.NoError(t, users.Drop(ctx))
+			for key, err := range s.Scan(ctx, store.ScanOptions{Prefix: "user:queue:{mail}:"}) {
+				must(s.Delete(ctx, must(key, err)))
+			}
+			require.Zero(t, must(s.DeleteMatching(ctx, "*")))
 			require.NoError(t, lease.Release(ctx))
 		})
 	}

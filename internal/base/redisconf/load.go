@@ -122,12 +122,22 @@ func (c *Config) Add(l Line) {
 	}
 }
 
+// escapeGlob returns a pattern for filepath.Glob that matches only path. It uses character classes, because a backslash
+// is no escape on Windows.
+func escapeGlob(path string) string {
+	if filepath.Separator != '\\' {
+		path = strings.ReplaceAll(path, `\`, `\\`)
+	}
+	return strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]").Replace(path)
+}
+
 // include reads the files that an include directive names. pattern may be a glob pattern, which need not match any
 // file.
 func (c *Config) include(pattern string) (err error) {
 	names := []string{c.Path(pattern)}
 	if strings.ContainsAny(pattern, "*?[") {
-		names, err = filepath.Glob(names[0])
+		literal := Config{Dir: escapeGlob(c.Dir)}
+		names, err = filepath.Glob(literal.Path(pattern))
 	}
 	for _, name := range names {
 		if len(c.including) > maxDepth || slices.Contains(c.including, name) {

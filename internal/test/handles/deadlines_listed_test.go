@@ -368,6 +368,12 @@ func bulkCalls() map[string]prepareFunc {
 			}
 			return call{run: run, data: func() any { return count() - 1 }, kind: batched}
 		},
+		"store.Store.DeletePrefix": func(t *testing.T, s *store.Store) call {
+			const keys = 520 // two batches
+			count := fill(t, s, keys)
+			run := func(ctx context.Context) (any, error) { return s.DeletePrefix(ctx, "key") }
+			return call{run: run, data: func() any { return keys - count() }, kind: batched}
+		},
 		"store.Store.DeleteMatching": func(t *testing.T, s *store.Store) call {
 			const keys = 520 // two batches
 			count := fill(t, s, keys)

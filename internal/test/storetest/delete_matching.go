@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 )
 
 // DeleteMatching is a Scenario that stores Reside's own keys and keys that resemble them. It panics unless
-// Store.DeleteMatching deletes exactly the latter.
+// Store.DeleteMatching deletes exactly the latter, and names the tables and queues.
 func DeleteMatching(ctx context.Context, s *store.Store, _ func(...any)) {
 	random := strings.Repeat("A", 26)
 	lockValue := "reside:lock:" + random
@@ -40,11 +41,31 @@ func DeleteMatching(ctx context.Context, s *store.Store, _ func(...any)) {
 	must(types.NewList[int](s, "user:3").PushBack(ctx, 1))
 	must(s.Expire(ctx, "user:3", time.Hour))
 
-	counts := []int64{must(s.DeleteMatching(ctx, "none")), must(s.DeleteMatching(ctx, "user:*")), must(s.DeleteMatching(ctx, "*"))}
+	counts := []int64{must(s.DeleteMatching(ctx, "none")), must(s.DeleteMatching(ctx, "user:*"))}
+	deleted, err := s.DeleteMatching(ctx, "*")
+	counts = append(counts, deleted)
+	const names = `: queue "q", queue "q" with the prefix "app:", table "t" with the prefix "app:";`
+	if !errors.Is(err, store.ErrSpared) || !strings.Contains(err.Error(), names) {
+		panic(fmt.Sprintf("DeleteMatching returned the error %v, want ErrSpared with %s", err, names))
+	}
 	left := must(s.Keys(ctx, "*"))
 	slices.Sort(left)
 	slices.Sort(spared)
 	if !slices.Equal(counts, []int64{0, 3, int64(len(ordinary))}) || !slices.Equal(left, spared) {
 		panic(fmt.Sprintf("DeleteMatching returned %d and left %q, want %q", counts, left, spared))
+	}
+}
+
+// deletePrefix is a Scenario that panics unless Store.DeletePrefix takes its prefix literally.
+func deletePrefix(ctx context.Context, s *store.Store, _ func(...any)) {
+	names := []string{"*", "?ada", "[GG]ada", `\Gada`, "[", "{a}", "\xff", "Gada"}
+	for _, name := range names {
+		must(0, types.NewCounter(s, "user:"+name+":1").Set(ctx, 1))
+		must(0, types.NewCounter(s, "user:"+name+":2").Set(ctx, 2))
+	}
+	for _, name := range names {
+		if deleted := must(s.DeletePrefix(ctx, "user:"+name+":")); deleted != 2 {
+			panic(fmt.Sprintf("DeletePrefix deleted %d keys of the user %q, want 2", deleted, name))
+		}
 	}
 }

@@ -84,6 +84,7 @@ func NoteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
 
 var scenarios = map[string]Scenario{
 	"deleting by pattern": DeleteMatching,
+	"deleting by prefix":  deletePrefix,
 	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
 		z := types.NewZSet[string](s, "z")
 		h := types.NewHash[string, int](s, "h")

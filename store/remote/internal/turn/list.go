@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -121,7 +122,7 @@ func (l list) checkPermission() error {
 // logDenial tells the user how to permit turns.
 func (l list) logDenial() {
 	const message = "conflicting calls cannot take turns"
-	pattern := namespace(l.item.Key) + "*"
+	pattern := string(glob.Prefix(namespace(l.item.Key)))
 	l.queues.local.Log().Emit(message+pattern, slog.LevelWarn, message, "keys", pattern,
 		"remedy", "permit EVALSHA, EVAL, GET, SET and DEL on these keys")
 }
