@@ -78,7 +78,7 @@ var wireOnly = map[string]string{
 	"json.debug":            "see its subcommands",
 	"json.debug|help":       "this table",
 	"json.debug|memory":     "use {memory|usage}",
-	"increx":                "use {incrby} and {expire store.Store.Expire} in a transaction",
+	"increx":                "in part: {incrby Counter.AddFor}",
 }
 
 // TestCommandsTable checks that the command table in the package documentation matches the "Redis:" lines of the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -33,6 +34,16 @@ func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 		}
 	}
 	return command.Value(ctx, c.raw.tgt, command.IncrBy, *k, command.AddArgs{Key: *k, By: n})
+}
+
+// AddFor is like Add, but also sets a TTL of d if the key has none, in one atomic step. Later calls do not extend the
+// TTL, so the counter covers a fixed window that begins with its first call. AddFor returns ErrExpiry unless d is
+// positive. A remote store runs a Lua script. O(1).
+//
+// Redis: INCRBY, PEXPIRE with NX
+func (c Counter) AddFor(ctx context.Context, n int64, d time.Duration) (int64, error) {
+	a := command.AddForArgs{Key: c.raw.key(), By: n, TTL: command.MillisOf(d)}
+	return command.Value(ctx, c.raw.tgt, command.IncrByFor, a.Key, a)
 }
 
 // Incr adds 1 to the counter, as Add does. O(1).

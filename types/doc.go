@@ -156,13 +156,13 @@
 //	GETEX                String.GetExpire
 //	GETRANGE             String.ReadBytes
 //	GETSET               String.Swap
-//	HDEL                 Hash.Remove, Struct.Set, Struct.SetFields
+//	HDEL                 Hash.Remove, Struct.Set, Struct.SetFields, Struct.SetFor, Struct.SetWith, Struct.Update
 //	HEXISTS              Hash.Has
 //	HEXPIRE              Hash.ExpireFields
 //	HEXPIREAT            Hash.ExpireFieldsAt
 //	HEXPIRETIME          Hash.FieldExpireTimes
 //	HGET                 Hash.Get, Hash.Update
-//	HGETALL              Hash.Entries, Struct.Get
+//	HGETALL              Hash.Entries, Struct.Get, Struct.Update
 //	HGETDEL              Hash.GetRemove
 //	HGETEX               Hash.GetExpire
 //	HINCRBY              Hash.Add, Struct.Add
@@ -178,16 +178,16 @@
 //	HPTTL                Hash.FieldTTL, Hash.FieldTTLs
 //	HRANDFIELD           Hash.Random, Hash.Sample, Hash.SampleRepeating
 //	HSCAN                Hash.All, Hash.Scan, Hash.ScanFields
-//	HSET                 Hash.Set, Hash.SetMany, Struct.Set, Struct.SetFields
+//	HSET                 Hash.Set, Hash.SetMany, Struct.Set, Struct.SetFields, Struct.SetFor, Struct.SetWith, Struct.Update
 //	HSETEX               Hash.SetWith, Hash.Update
 //	HSETNX               Hash.SetIfAbsent
 //	HSTRLEN              Hash.Size
 //	HTTL                 Hash.FieldTTLs
 //	HVALS                Hash.Values
 //	INCR                 Counter.Incr
-//	INCRBY               Counter.Add
+//	INCRBY               Counter.Add, Counter.AddFor
 //	INCRBYFLOAT          Counter.AddFloat
-//	INCREX               (use Counter.Add and store.Store.Expire in a transaction)
+//	INCREX               (in part: Counter.AddFor)
 //	INFO                 store.Store.PersistenceStatus, store.Store.ReplicationStatus, store.Store.Stats
 //	JSON.ARRAPPEND       Document.Append
 //	JSON.ARRINDEX        (use Document.Get)
@@ -245,9 +245,9 @@
 //	OBJECT HELP          (this table)
 //	OBJECT IDLETIME      store.Store.IdleTime
 //	OBJECT REFCOUNT      (no method: values are not reference-counted)
-//	PERSIST              any handle's Persist, store.Store.Persist
-//	PEXPIRE              any handle's Expire, store.Store.Expire
-//	PEXPIREAT            any handle's ExpireAt, store.Store.ExpireAt
+//	PERSIST              Struct.SetWith, any handle's Persist, store.Store.Persist
+//	PEXPIRE              Counter.AddFor, Struct.SetFor, Struct.SetWith, any handle's Expire, store.Store.Expire
+//	PEXPIREAT            Struct.SetWith, any handle's ExpireAt, store.Store.ExpireAt
 //	PEXPIRETIME          store.Store.ExpireTime
 //	PFADD                HyperLogLog.Add
 //	PFCOUNT              HyperLogLog.Count, HyperLogLog.CountUnion
@@ -274,7 +274,7 @@
 //	RPUSH                List.PushBack, List.PushBackCapped
 //	RPUSHX               List.PushBackIfPresent
 //	SADD                 Set.Add
-//	SCAN                 store.Store.DeleteMatching, store.Store.Scan
+//	SCAN                 store.Store.DeleteMatching, store.Store.DeletePrefix, store.Store.Scan
 //	SCARD                Set.Len
 //	SDIFF                Set.Diff
 //	SDIFFSTORE           Set.StoreDiff
@@ -308,7 +308,7 @@
 //	TOUCH                store.Store.Touch
 //	TTL                  store.Store.TTL
 //	TYPE                 store.Store.Type
-//	UNLINK               store.Store.Delete, store.Store.DeleteMatching
+//	UNLINK               store.Store.Delete, store.Store.DeleteMatching, store.Store.DeletePrefix
 //	UNWATCH              store.Watch.Close
 //	WATCH                store.Store.Watch
 //	XACK                 Group.Ack, Message.Ack

@@ -111,7 +111,7 @@ func (s String[T]) SetFor(ctx context.Context, v T, d time.Duration) error {
 	return err
 }
 
-// SetOptions configure String.SetWith. The zero value gives the behavior of Set.
+// SetOptions configure String.SetWith and Struct.SetWith. The zero value gives the behavior of String.Set.
 type SetOptions struct {
 	Expiry Expiry    // when the key expires; the default is never
 	If     Condition // the condition for the write; the default is Always

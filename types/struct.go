@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/marshal"
@@ -26,8 +27,8 @@ import (
 //
 // The redis tags name the fields of the hash, and the methods take these names. Hash fields that T lacks are ignored,
 // and are never changed. Each field of T, also an unexported or embedded one, must have a name or the tag redis:"-",
-// because go-redis would silently skip it. Only locks and fields without size need no tag. Get, Set, SetFields, Add
-// and AddFloat return [ErrEncode] if a tag is missing or has an option other than omitempty, if two fields have the
+// because go-redis would silently skip it. Only locks and fields without size need no tag. The methods that read or
+// write fields return [ErrEncode] if a tag is missing or has an option other than omitempty, if two fields have the
 // same name, if no field is stored, or if a field has none of these types:
 //
 //	string, []byte            verbatim
@@ -78,10 +79,25 @@ func getStruct(ctx context.Context, h *rawHandle, p any) (found bool, err error)
 		return false, h.structError(v.Type(), err)
 	}
 
-	// The fields are copied, because their methods must not run while the key is locked.
 	pairs := newOperands()
 	defer pairs.free()
-	err = readAll(ctx, h, command.HGetAll, func(all [][]byte) error {
+	found, err = readFields(ctx, h, command.HGetAll, layout, pairs)
+	if err != nil {
+		return false, err
+	}
+	if err := h.decodeStruct(layout, pairs.parts, v); err != nil {
+		return false, err
+	}
+	return found, nil
+}
+
+// readFields runs def, which is a form of HGETALL, and adds the names and values of the fields that layout has to pairs.
+// They are copied, because the methods of their types must not run while the key is locked.
+func readFields(
+	ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, [][]byte], layout *marshal.HashLayout,
+	pairs *operands,
+) (found bool, err error) {
+	err = readAll(ctx, h, def, func(all [][]byte) error {
 		found = len(all) > 0
 		for i := 0; i+1 < len(all); i += 2 {
 			if layout.Has(all[i]) {
@@ -91,14 +107,16 @@ func getStruct(ctx context.Context, h *rawHandle, p any) (found bool, err error)
 		}
 		return nil
 	})
-	if err != nil {
-		return false, err
-	}
-	if err := layout.Decode(pairs.parts, v); err != nil {
+	return found, err
+}
+
+// decodeStruct decodes pairs into the zero struct v, which remains zero after an error.
+func (h *rawHandle) decodeStruct(layout *marshal.HashLayout, pairs [][]byte, v reflect.Value) error {
+	if err := layout.Decode(pairs, v); err != nil {
 		v.SetZero()
-		return false, codec{key: h.name()}.decodeError(v.Type(), err, pairs.parts...)
+		return codec{key: h.name()}.decodeError(v.Type(), err, pairs...)
 	}
-	return found, nil
+	return nil
 }
 
 // Set atomically stores all fields of v, and removes those that are nil or omitted. It keeps the key's TTL, and removes
@@ -108,6 +126,37 @@ func getStruct(ctx context.Context, h *rawHandle, p any) (found bool, err error)
 // Redis: HSET, HDEL
 func (s Struct[T]) Set(ctx context.Context, v T) error {
 	return setStruct(ctx, &s.raw, &v, (*marshal.HashLayout).Encode)
+}
+
+// SetFor stores v as Set does, and atomically gives the key a TTL of d. It returns ErrExpiry unless d is positive. A
+// remote store runs a Lua script. O(n).
+//
+// Redis: HSET, HDEL, PEXPIRE
+func (s Struct[T]) SetFor(ctx context.Context, v T, d time.Duration) error {
+	_, err := setStructWith(ctx, &s.raw, &v, SetOptions{Expiry: After(d)})
+	return err
+}
+
+// SetWith stores v as Set does, with an expiration and under a condition on the key, and reports whether it stored v.
+// As in [String.SetWith], the zero Expiry removes the key's TTL; use [KeepTTL] to keep it. A remote store runs a Lua
+// script. O(n).
+//
+// Redis: HSET, HDEL, PEXPIRE, PEXPIREAT, PERSIST
+func (s Struct[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
+	return setStructWith(ctx, &s.raw, &v, o)
+}
+
+func setStructWith(ctx context.Context, h *rawHandle, p any, o SetOptions) (written bool, err error) {
+	if o.If > IfPresent {
+		return false, errUndefined("Condition")
+	}
+	u, err := encodeStruct(h, p, (*marshal.HashLayout).Encode)
+	if err != nil {
+		return false, err
+	}
+	defer freeHashUpdate(u)
+	a := command.HSetWithArgs{Key: h.key(), Pairs: u.Pairs, Removed: u.Removed, Cond: command.Cond(o.If), TTL: o.Expiry.ttl}
+	return command.Value(ctx, h.tgt, command.HSetWith, a.Key, a)
 }
 
 // SetFields is like Set, but stores or removes only the named fields of v. The key is deleted if no field remains.
@@ -125,20 +174,32 @@ func setStructFields(ctx context.Context, h *rawHandle, p any, fields []string) 
 	})
 }
 
-// setStruct applies the update that encode derives from the struct that p points to.
-func setStruct(
-	ctx context.Context, h *rawHandle, p any, encode func(*marshal.HashLayout, *marshal.HashUpdate, reflect.Value) error,
-) error {
+// A structEncoder adds some or all fields of a struct to an update.
+type structEncoder func(*marshal.HashLayout, *marshal.HashUpdate, reflect.Value) error
+
+// encodeStruct returns the update that encode derives from the struct that p points to. The caller must pass it to
+// freeHashUpdate.
+func encodeStruct(h *rawHandle, p any, encode structEncoder) (*marshal.HashUpdate, error) {
 	v := reflect.ValueOf(p).Elem()
 	layout, err := marshal.HashLayoutOf(v.Type())
 	if err != nil {
-		return h.structError(v.Type(), err)
+		return nil, h.structError(v.Type(), err)
 	}
 	u := hashUpdates.Get().(*marshal.HashUpdate)
-	defer freeHashUpdate(u)
 	if err := encode(layout, u, v); err != nil {
-		return h.structError(v.Type(), err)
+		freeHashUpdate(u)
+		return nil, h.structError(v.Type(), err)
 	}
+	return u, nil
+}
+
+// setStruct applies the result of encodeStruct.
+func setStruct(ctx context.Context, h *rawHandle, p any, encode structEncoder) error {
+	u, err := encodeStruct(h, p, encode)
+	if err != nil {
+		return err
+	}
+	defer freeHashUpdate(u)
 
 	key := h.key()
 	set := command.HSetArgs{Key: key, Pairs: u.Pairs}

@@ -43,7 +43,7 @@ func (h Hash[F, V]) Update(ctx context.Context, field F, change func(v *V) error
 	return runUpdate(ctx, &update{handle: h.raw, codec: valueCodecOf[V](&h.raw), inHash: true, field: name}, change)
 }
 
-// An update is the state of a call that reads, changes and writes a string or a field of a hash.
+// An update is the state of a call that reads, changes and writes a string, a field of a hash or a Struct.
 type update struct {
 	handle rawHandle
 	codec  codec // of the value
@@ -144,12 +144,19 @@ func (u *update) read(ctx context.Context, d *decoder) error {
 		err = command.Do(ctx, h.tgt, command.GetForUpdate, h.key(), command.KeyArgs{Key: h.key()}, take)
 	}
 
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case !d.found && u.inHash:
+	}
+	return u.checkRead(d.found)
+}
+
+// checkRead returns an error unless the function may run on the value that has been read, if found is true.
+func (u *update) checkRead(found bool) error {
+	h := &u.handle
+	switch {
+	case !found && u.inHash:
 		return noFieldError{truncateKey(h.name())}
-	case !d.found:
+	case !found:
 		return command.WithKeys(store.ErrNoSuchKey, h.key())
 	case u.hasLost && h.tgt.Tx != nil: // there is no other writer, so each run would cause the same conflict
 		const format = "%w: the function of Update has written its own value in key %q"

@@ -27,6 +27,8 @@ func (b *BuiltinLua) Lua() *Lua {
 var (
 	ifEqualScript          = &BuiltinLua{source: func() string { return ifEqualSource }}
 	addWithinScript        = &BuiltinLua{source: func() string { return addWithinSource }}
+	addForScript           = &BuiltinLua{source: func() string { return runAllSource + addForSource }}
+	hsetWithScript         = &BuiltinLua{source: func() string { return runAllSource + hsetWithSource }}
 	lexRangeScript         = &BuiltinLua{source: func() string { return lexRangeSource }}
 	rangeAfterScript       = &BuiltinLua{source: func() string { return countBeforeSource + rangeAfterSource }}
 	readPendingScript      = &BuiltinLua{source: func() string { return readPendingSource }}
@@ -58,6 +60,12 @@ var (
 	hsetIfEqualSource string
 	//go:embed lua/add_within.lua
 	addWithinSource string
+	//go:embed lua/run_all.lua
+	runAllSource string
+	//go:embed lua/add_for.lua
+	addForSource string
+	//go:embed lua/hset_with.lua
+	hsetWithSource string
 	//go:embed lua/lex_range.lua
 	lexRangeSource string
 	//go:embed lua/count_before.lua

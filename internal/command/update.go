@@ -9,8 +9,8 @@ import (
 
 // This file defines the steps of a handle's Update. They are not in the table of commands.
 
-// GetForUpdate and HGetForUpdate are GET and HGET for a caller that will write the value. They lack the flag ReadOnly,
-// so that no near cache, replica or other stale copy serves them.
+// These are GET, HGET and HGETALL for a caller that will write the value. They lack the flag ReadOnly, so that no near
+// cache, replica or other stale copy serves them.
 var (
 	GetForUpdate = &Def[KeyArgs, []byte]{
 		info:  Info{Name: "get", Group: "string", Flags: forUpdate},
@@ -23,6 +23,12 @@ var (
 		walk:  (*FieldArgs).read,
 		op:    hget,
 		reply: &reply.Bulk,
+	}
+	HGetAllForUpdate = &Def[KeyArgs, [][]byte]{
+		info:  Info{Name: "hgetall", Group: "hash", Flags: forUpdate},
+		walk:  (*KeyArgs).read,
+		op:    func(tx *engine.Tx, a KeyArgs) ([][]byte, error) { return hgetAll(tx, a, withFields|withValues) },
+		reply: &reply.Map,
 	}
 )
 

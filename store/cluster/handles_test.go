@@ -80,6 +80,7 @@ func TestSameAsLocal(t *testing.T) {
 		t.Cleanup(func() { _ = here.Close() })
 		storetest.CompareScenarios(t, here, c.a.Store())
 		storetest.CheckUpdates(t, c.a.Store())
+		storetest.CheckWritesWithTTLs(t, c.a.Store())
 		t.Run("calls", func(t *testing.T) {
 			testenv.Sequential(t)
 			storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)

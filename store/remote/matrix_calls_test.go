@@ -9,6 +9,7 @@ import (
 	"iter"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,6 +34,9 @@ var callKinds = []callKind{
 	{name: "read", prepare: prepareRead},
 	{name: "write", prepare: increments(incr)},
 	{name: "write with Wait", wait: 1, prepare: increments(incr)},
+	{name: "write with TTL", prepare: increments(incrFor)},
+	{name: "Struct", prepare: prepareStruct},
+	{name: "DeletePrefix", prepare: prepareDeletePrefix},
 	{name: "script", prepare: increments(incrByScript)},
 	{name: "watch", prepare: increments(incrInWatch)},
 	{name: "Update", prepare: increments(incrInUpdate)},
@@ -86,6 +90,40 @@ func (c *cell) requireCount(t *testing.T, acknowledged, unknown int64) {
 func incr(c *cell) error {
 	_, err := types.NewCounter(c.store, c.key).Incr(c.ctx)
 	return err
+}
+
+func incrFor(c *cell) error {
+	_, err := types.NewCounter(c.store, c.key).AddFor(c.ctx, 1, time.Hour)
+	return err
+}
+
+// prepareStruct checks that no update of a Struct is lost or runs twice, and that the key keeps its TTL.
+func prepareStruct(c *cell) func(*testing.T) {
+	h := types.NewStruct[profile](c.store, c.key)
+	require.NoError(c.t, h.SetFor(c.ctx, profile{}, time.Hour))
+	increment := func(p *profile) error {
+		p.Score++
+		return nil
+	}
+	return func(t *testing.T) {
+		c.repeat(t, func() error { return h.SetFor(c.ctx, profile{Score: 1}, time.Hour) })
+		unknown := c.repeat(t, func() error { return h.Update(c.ctx, increment) })
+		c.awaitEnd(t)
+		got := value(types.NewStruct[profile](c.direct, c.key).Get(c.ctx))
+		require.GreaterOrEqual(t, got.Score, 2.0)
+		require.LessOrEqual(t, got.Score, 2+float64(unknown))
+		require.Positive(t, value(c.direct.TTL(c.ctx, c.key)))
+	}
+}
+
+func prepareDeletePrefix(c *cell) func(*testing.T) {
+	prefix := c.key + ":[old]:"
+	require.NoError(c.t, types.NewCounter(c.store, prefix+"1").Set(c.ctx, 1))
+	return func(t *testing.T) {
+		c.repeat(t, func() error { return errOf(c.store.DeletePrefix(c.ctx, prefix)) })
+		c.awaitEnd(t)
+		require.Zero(t, must(c.direct.Exists(c.ctx, prefix+"1")))
+	}
 }
 
 var incrScript = script.New[int]("return redis.call('INCR', KEYS[1])")

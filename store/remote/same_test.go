@@ -52,6 +52,7 @@ func TestSameAsLocal(t *testing.T) {
 			here, far := local(t), start(t)
 			storetest.CompareScenarios(t, here, far)
 			storetest.CheckUpdates(t, far)
+			storetest.CheckWritesWithTTLs(t, far)
 			if name != "near cache" {
 				testenv.Sequential(t) // only there do random calls overlap with other work, the invalidations
 			}

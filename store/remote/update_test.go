@@ -23,6 +23,70 @@ func appendX(v *string) error {
 
 func TestUpdateOfLocalStore(t *testing.T) { storetest.CheckUpdates(t, local(t)) }
 
+func TestTTLsOfLocalStore(t *testing.T) { storetest.CheckWritesWithTTLs(t, local(t)) }
+
+// The scripts of these calls depend on the server's error texts and on its checks of permissions.
+func TestUpdatesAndTTLsOnRedis72(t *testing.T) {
+	s := open(t, remote.Options{}, oracle.StartOther(t, "redis-7.2"))
+	storetest.CheckUpdates(t, s)
+	storetest.CheckWritesWithTTLs(t, s)
+}
+
+type profile struct {
+	Name  string  `redis:"name,omitempty"`
+	Score float64 `redis:"score"`
+}
+
+// A script is not rolled back, so a denied PEXPIRE must not leave a key that never expires.
+func TestWriteWithDeniedTTLChangesNothing(t *testing.T) {
+	for _, addr := range []string{served(t), oracle.StartRedis(t)} {
+		oracle.NodeAt(t, addr).Must("ACL SETUSER default -pexpire")
+		s, ctx := open(t, remote.Options{}, addr), t.Context()
+		require.ErrorContains(t, errOf(types.NewCounter(s, "n").AddFor(ctx, 1, time.Hour)), "pexpire")
+		require.ErrorContains(t, types.NewStruct[profile](s, "p").SetFor(ctx, profile{}, time.Hour), "pexpire")
+		require.Zero(t, must(s.Len(ctx)))
+	}
+}
+
+func TestStructUpdateWritesOnlyEdits(t *testing.T) {
+	for name, start := range map[string]func(*testing.T) *store.Store{
+		"local":     func(t *testing.T) *store.Store { return local(t) },
+		"reside":    func(t *testing.T) *store.Store { return open(t, remote.Options{}, served(t)) },
+		"redis-8.0": func(t *testing.T) *store.Store { return open(t, remote.Options{}, oracle.StartOther(t, "redis-8.0")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, ctx := start(t), t.Context()
+			raw := types.NewHash[string, string](s, "k")
+			h := types.NewStruct[profile](s, "k")
+			must(raw.Set(ctx, "score", "1.50"))
+
+			runs := 0
+			expires := time.Now().Add(time.Hour).Truncate(time.Millisecond)
+			require.NoError(t, h.Update(ctx, func(p *profile) error {
+				runs++
+				if runs == 1 {
+					must(raw.Set(ctx, "name", "a"))
+					must(raw.ExpireFieldsAt(ctx, expires, store.Always, "name"))
+				}
+				return appendX(&p.Name)
+			}))
+			require.Equal(t, "ax", value(raw.Get(ctx, "name")), "expected a new field to be a conflict")
+			require.WithinDuration(t, expires, must(raw.FieldExpireTimes(ctx, "name"))[0].V, 0)
+			require.Equal(t, "1.50", value(raw.Get(ctx, "score")))
+
+			// The removal of the only stored field must not delete the key with its TTL.
+			must(raw.Remove(ctx, "score"))
+			must(h.Expire(ctx, time.Hour))
+			require.NoError(t, h.Update(ctx, func(p *profile) error {
+				p.Name = ""
+				return nil
+			}))
+			require.Equal(t, []string{"score"}, must(raw.Fields(ctx)))
+			require.Positive(t, value(h.TTL(ctx)))
+		})
+	}
+}
+
 // TestUpdateOfLargeHash checks that an update keeps the field's TTL, ignores other fields, and works on a hash that a
 // transaction may not download.
 func TestUpdateOfLargeHash(t *testing.T) {

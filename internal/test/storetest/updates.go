@@ -15,10 +15,12 @@ import (
 
 // An account is a stored value, and a laterAccount is the same in a later release of the program.
 type (
-	account      struct{ Balance int }
+	account struct {
+		Balance int `redis:"balance"`
+	}
 	laterAccount struct {
-		Balance int
-		Owner   string
+		Balance int    `redis:"balance"`
+		Owner   string `redis:"owner"`
 	}
 )
 
@@ -27,11 +29,13 @@ func deposit(a *account) error {
 	return nil
 }
 
-// An updated is a string or a hash field, which is written as a laterAccount and updated as an account.
+// An updated is a string, a hash field or a Struct, which is written as a laterAccount and updated as an account.
 type updated struct {
 	set    func(context.Context, store.DB, laterAccount) error
 	get    func(context.Context) (laterAccount, bool, error)
 	update func(context.Context, store.DB, func(*account) error) error
+
+	ignoresOwner bool // a write of that field is no conflict
 }
 
 const updatedKey = "{k}updated"
@@ -61,10 +65,23 @@ func updatedField(s *store.Store, later types.Codec[laterAccount], earlier types
 	}
 }
 
-// CheckUpdates checks String.Update and Hash.Update on s, outside and inside transactions.
+func updatedStruct(s *store.Store) updated {
+	h := types.NewStruct[laterAccount](s, updatedKey)
+	return updated{
+		set: func(ctx context.Context, db store.DB, a laterAccount) error { return h.In(db).Set(ctx, a) },
+		get: h.Get,
+		update: func(ctx context.Context, db store.DB, change func(*account) error) error {
+			return types.NewStruct[account](db, updatedKey).Update(ctx, change)
+		},
+		ignoresOwner: true,
+	}
+}
+
+// CheckUpdates checks the Update methods of String, Hash and Struct on s, outside and inside transactions.
 func CheckUpdates(t *testing.T, s *store.Store) {
 	for name, u := range map[string]updated{
 		"String":    updatedString(s, nil, nil),
+		"Struct":    updatedStruct(s),
 		"Hash JSON": updatedField(s, types.JSON[laterAccount]{}, types.JSON[account]{}),
 	} {
 		t.Run("Update of "+name, func(t *testing.T) {
@@ -125,7 +142,11 @@ func (u updated) checkWrites(t *testing.T, s *store.Store) {
 		}
 		return deposit(a)
 	}))
-	require.Equal(t, 2, runs)
+	if u.ignoresOwner {
+		require.Equal(t, 1, runs)
+	} else {
+		require.Equal(t, 2, runs)
+	}
 	require.NoError(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 		return errors.Join(u.update(ctx, tx, deposit), u.update(ctx, tx, deposit))
 	}))
