@@ -62,8 +62,8 @@ var (
 	// other writers. Inside a transaction, the Update of a table or a handle also returns it if its function writes the
 	// value that is being updated.
 	ErrChanged = runner.ErrChanged
-	// ErrSpared is returned by DeletePrefix and DeleteMatching when they have deleted the selected keys, except those of
-	// tables or queues. The error names up to ten of these.
+	// ErrSpared is returned by DeletePrefix and DeleteMatching when they have deleted the selected keys, except those
+	// of tables or queues. The error names up to ten of these.
 	ErrSpared = errors.New("reside: the deletion has spared tables or queues")
 )
 

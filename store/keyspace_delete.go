@@ -11,22 +11,22 @@ import (
 	"github.com/residedb/reside/internal/engine/protected"
 )
 
-// deleteBatch is the number of keys that deleteAll examines or deletes at a time. A larger batch would need fewer syncs
-// and round trips, but would delay other calls for longer.
+// deleteBatch is the number of keys that deleteAll examines or deletes at a time. A larger batch would need fewer
+// syncs and round trips, but would delay other calls for longer.
 const deleteBatch = 512
 
-// DeletePrefix deletes the keys of the database that begin with prefix, and returns their number. The prefix is literal,
-// so it may contain a user's text: *, ?, [ and \ are ordinary bytes. An empty prefix causes [ErrOptions]. O(n) in the
-// number of all keys of the database.
+// DeletePrefix deletes the keys of the database that begin with prefix, and returns their number. The prefix is
+// literal, so it may contain a user's text: *, ?, [ and \ are ordinary bytes. An empty prefix causes [ErrOptions].
+// O(n) in the number of all keys of the database.
 //
-// It spares the keys of tables, queues and locks, including held locks and their fencing tokens, and the temporary keys
-// of remote.Copy and of remote transactions. A key of your own is spared only if it has the name and the type of such a
-// key, or the value and the TTL of a held lock. The keys of limiters are not spared. If it has spared a table or a queue,
-// it deletes all other keys, and then returns their number with [ErrSpared].
+// It spares the keys of tables, queues and locks, including held locks and their fencing tokens, and the temporary
+// keys of remote.Copy and of remote transactions. A key of your own is spared only if it has the name and the type of
+// such a key, or the value and the TTL of a held lock. The keys of limiters are not spared. If it has spared a table
+// or a queue, it deletes all other keys, and then returns their number with [ErrSpared].
 //
 // DeletePrefix is not atomic. It works in batches of a few hundred keys, and holds no lock between them. A key that is
-// added during the call may or may not be deleted. After an error, such as the end of ctx, deleted is the number of keys
-// deleted so far, and the call can be repeated. With remote.ErrUnknown, one more batch may have been deleted.
+// added during the call may or may not be deleted. After an error, such as the end of ctx, deleted is the number of
+// keys deleted so far, and the call can be repeated. With remote.ErrUnknown, one more batch may have been deleted.
 //
 // On a remote store it runs a script. In a cluster it covers all shards.
 //

@@ -91,8 +91,8 @@ func getStruct(ctx context.Context, h *rawHandle, p any) (found bool, err error)
 	return found, nil
 }
 
-// readFields runs def, which is a form of HGETALL, and adds the names and values of the fields that layout has to pairs.
-// They are copied, because the methods of their types must not run while the key is locked.
+// readFields runs def, which is a form of HGETALL, and adds the names and values of the fields that layout has to
+// pairs. They are copied, because the methods of their types must not run while the key is locked.
 func readFields(
 	ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, [][]byte], layout *marshal.HashLayout,
 	pairs *operands,
@@ -155,7 +155,9 @@ func setStructWith(ctx context.Context, h *rawHandle, p any, o SetOptions) (writ
 		return false, err
 	}
 	defer freeHashUpdate(u)
-	a := command.HSetWithArgs{Key: h.key(), Pairs: u.Pairs, Removed: u.Removed, Cond: command.Cond(o.If), TTL: o.Expiry.ttl}
+	a := command.HSetWithArgs{Key: h.key(), Pairs: u.Pairs, Removed: u.Removed}
+	a.Cond = command.Cond(o.If)
+	a.TTL = o.Expiry.ttl
 	return command.Value(ctx, h.tgt, command.HSetWith, a.Key, a)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/internal/marshal"
 )
 
-// Update atomically changes the struct, as [String.Update] changes a value. It keeps the TTLs of the key and the fields,
-// and returns [store.ErrNoSuchKey] if the key does not exist. A stored field that change does not edit keeps its text.
-// Outside a transaction, writes of hash fields that T lacks are no conflicts. O(n) in the size of the hash.
+// Update atomically changes the struct, as [String.Update] changes a value. It keeps the TTLs of the key and the
+// fields, and returns [store.ErrNoSuchKey] if the key does not exist. A stored field that change does not edit keeps
+// its text. Outside a transaction, writes of hash fields that T lacks are no conflicts. O(n) in the size of the hash.
 //
 // Redis: HGETALL, HSET, HDEL
 func (s Struct[T]) Update(ctx context.Context, change func(v *T) error) error {
@@ -88,8 +88,8 @@ func (u *update) readStruct(ctx context.Context, v reflect.Value, pairs *operand
 	return h.decodeStruct(layout, pairs.parts, v)
 }
 
-// structChanges returns the write that applies the edits from before to after, if the hash still has the fields stored.
-// Both stored and before alternate names and values, and before is nil if it is unknown.
+// structChanges returns the write that applies the edits from before to after, if the hash still has the fields
+// stored. Both stored and before alternate names and values, and before is nil if it is unknown.
 func structChanges(stored, before [][]byte, after *marshal.HashUpdate) command.HSetWithArgs {
 	a := command.HSetWithArgs{Cond: command.IfPresent, TTL: KeepTTL().ttl, Match: stored, KeepFieldTTLs: true}
 	for pair := range slices.Chunk(after.Pairs, 2) {

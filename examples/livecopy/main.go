@@ -38,7 +38,8 @@ func main() {
 func run(ctx context.Context, addr, password string, out io.Writer) error {
 	s := store.New(store.Options{Follower: true})
 	defer func() { _ = s.Close() }() // also stops replication
-	if err := follow(ctx, s, psync.Options{Address: addr, Password: password, Patterns: []string{key}}, out); err != nil {
+	o := psync.Options{Address: addr, Password: password, Patterns: []string{key}}
+	if err := follow(ctx, s, o, out); err != nil {
 		return err
 	}
 	board := types.NewZSet[string](s, key)

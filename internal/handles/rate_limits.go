@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// This file detects a program that applies two rate limits to one token bucket. Each limit then takes the other for its
-// predecessor and adjusts the bucket, so neither holds. The store cannot tell that from a rolling upgrade that changes
-// a limit, so only the calls of this process count.
+// This file detects a program that applies two rate limits to one token bucket. Each limit then takes the other for
+// its predecessor and adjusts the bucket, so neither holds. The store cannot tell that from a rolling upgrade that
+// changes a limit, so only the calls of this process count.
 
 // A RateLimit identifies the parameters of a rate limit. It is never zero.
 type RateLimit uint64

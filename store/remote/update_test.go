@@ -50,9 +50,11 @@ func TestWriteWithDeniedTTLChangesNothing(t *testing.T) {
 
 func TestStructUpdateWritesOnlyEdits(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) *store.Store{
-		"local":     func(t *testing.T) *store.Store { return local(t) },
-		"reside":    func(t *testing.T) *store.Store { return open(t, remote.Options{}, served(t)) },
-		"redis-8.0": func(t *testing.T) *store.Store { return open(t, remote.Options{}, oracle.StartOther(t, "redis-8.0")) },
+		"local":  func(t *testing.T) *store.Store { return local(t) },
+		"reside": func(t *testing.T) *store.Store { return open(t, remote.Options{}, served(t)) },
+		"redis-8.0": func(t *testing.T) *store.Store {
+			return open(t, remote.Options{}, oracle.StartOther(t, "redis-8.0"))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, ctx := start(t), t.Context()

@@ -42,8 +42,8 @@ func (b *breaker) reset() {
 	}
 }
 
-// allowWithin takes one token, with a timeout. It reports whether the call was a slow failure, and otherwise closes the
-// breaker.
+// allowWithin takes one token, with a timeout. It reports whether the call was a slow failure, and otherwise closes
+// the breaker.
 func (l *Limiter) allowWithin(
 	ctx context.Context, key string, timeout time.Duration,
 ) (r reservation, slow bool, err error) {

@@ -10,8 +10,8 @@ end
 -- readDebt returns the current time, the debt of key under the given limit, its fraction, and whether the state is
 -- outdated. It returns nil if key holds another string. maxAfter is the greatest debt that the request may leave.
 --
--- Even a denial must write an outdated state: after the clock has gone back, so that the debt decreases from now on, and
--- after the limit has changed, so that the key does not expire too early.
+-- Even a denial must write an outdated state: after the clock has gone back, so that the debt decreases from now on,
+-- and after the limit has changed, so that the key does not expire too early.
 local function readDebt(key, maxAfter, denom, unit, capacity, interval)
 	local now = time[1] * 1000000 + time[2]
 	local stored = redis.call('GET', key)
@@ -47,7 +47,8 @@ local function readDebt(key, maxAfter, denom, unit, capacity, interval)
 	if now > writtenAt then
 		debt = debt - (now - writtenAt)
 	elseif time[3] and writtenAt - now < time[3] then
-		-- The substitute for TIME has this resolution. The clock has not gone back: another client has read it exactly.
+		-- The substitute for TIME has this resolution. The clock has not gone back: another client has read it
+		-- exactly.
 		now = writtenAt
 	end
 	if debt < 0 then

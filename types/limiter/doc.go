@@ -32,9 +32,9 @@
 // is full, and deleting it refills the bucket. A denied call writes nothing, except once after the clock has gone back
 // or the limit has changed.
 //
-// Each further limit has such a string too. Its name is that of the first followed by "#limit2", "#limit3" and so on, and
-// by a number if that is needed to put all in one cluster slot. A limiter with several limits stores "#limit" in a key as
-// "#limit-", so that no key can name the bucket of another.
+// Each further limit has such a string too. Its name is that of the first followed by "#limit2", "#limit3" and so on,
+// and by a number if that is needed to put all in one cluster slot. A limiter with several limits stores "#limit" in a
+// key as "#limit-", so that no key can name the bucket of another.
 //
 // The tokens of a canceled Wait that has other waiters after it are listed in a sorted set with a TTL. Its name is that
 // of the string followed by ":canceled", and by a number if that is needed to put both in one cluster slot.

@@ -62,8 +62,8 @@ type rule struct {
 // maxLimits bounds the work of a script, and gives each limit a number of one digit.
 const maxLimits = 8
 
-// New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If a limit is
-// invalid, or there are not 1 to 8 of them, the error matches store.ErrOptions.
+// New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If a limit
+// is invalid, or there are not 1 to 8 of them, the error matches store.ErrOptions.
 //
 // Several limits, such as 5 a minute and 20 a day, apply together and atomically: a call takes its tokens from the
 // bucket of each limit, or from none. Buckets belong to positions in the list, so add a new limit at the end.

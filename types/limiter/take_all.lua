@@ -3,8 +3,8 @@
 -- KEYS are the states.
 --
 -- ARGV has nine doubles for each bucket: the cost and the greatest debt at which the tokens are available, each in
--- microseconds and a fraction, the microseconds that the caller is willing to wait, the denominator of fractions, and the
--- three numbers of a layout.
+-- microseconds and a fraction, the microseconds that the caller is willing to wait, the denominator of fractions, and
+-- the three numbers of a layout.
 --
 -- The reply has the result of encodeCharge for each bucket.
 

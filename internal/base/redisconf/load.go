@@ -122,8 +122,8 @@ func (c *Config) Add(l Line) {
 	}
 }
 
-// escapeGlob returns a pattern for filepath.Glob that matches only path. It uses character classes, because a backslash
-// is no escape on Windows.
+// escapeGlob returns a pattern for filepath.Glob that matches only path. It uses character classes, because a
+// backslash is no escape on Windows.
 func escapeGlob(path string) string {
 	if filepath.Separator != '\\' {
 		path = strings.ReplaceAll(path, `\`, `\\`)

@@ -1,6 +1,8 @@
 package redisconf
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -22,6 +24,15 @@ func TestRewrite(t *testing.T) {
 		settings := []Setting{{Name: "save", Value: "1 2"}}
 		require.Equal(t, c.want, r.Rewrite(SplitLines(c.text), settings), "%q", c.text)
 	}
+}
+
+func TestIncludePatternTakesDirLiterally(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data[1]")
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.conf"), []byte("hz 1\n"), 0o600))
+	c := Config{ReadFile: os.ReadFile, Name: func(d Directive) string { return d.Name }, Dir: dir}
+	c.Add(Line{Name: "include", Args: []string{"*.conf"}})
+	require.Len(t, c.Lines, 1)
 }
 
 // FuzzParse checks SplitLines against a regular expression, and that Parse reverses Quote.

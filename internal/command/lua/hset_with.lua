@@ -1,5 +1,5 @@
--- Sets and removes hash fields under conditions, sets the key's TTL, and returns 1 if the conditions were met. It follows
--- run_all.lua.
+-- Sets and removes hash fields under conditions, sets the key's TTL, and returns 1 if the conditions were met. It
+-- follows run_all.lua.
 --
 -- ARGV begins with whether the key must exist ('true', 'false' or empty), the command for the key's TTL (empty to keep
 -- it), the time for that command, and whether fields keep their TTLs. Four lists follow, each after its length: the
@@ -44,8 +44,8 @@ if #written > 0 then
 end
 if keepFieldTTLs == 'true' then
 	for i = 1, #written, 2 do
-		-- Fields have no TTLs before Redis 7.4. Any other error, such as a missing permission, must not cost a field its
-		-- TTL.
+		-- Fields have no TTLs before Redis 7.4. Any other error, such as a missing permission, must not cost a field
+		-- its TTL.
 		local times = redis.pcall('hpexpiretime', key, 'FIELDS', 1, written[i])
 		if failed(times) and times.err:lower():find('unknown %a* ?command') then
 			break

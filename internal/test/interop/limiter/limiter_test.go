@@ -90,7 +90,8 @@ func severalLimits(t *testing.T, b backend.Backend) {
 	}
 	cancel()
 	wg.Wait()
-	require.Eventually(t, func() bool { return allow(t, l, "a", 0).Remaining == 1 }, testenv.HangTimeout, time.Millisecond)
+	refunded := func() bool { return allow(t, l, "a", 0).Remaining == 1 }
+	require.Eventually(t, refunded, testenv.HangTimeout, time.Millisecond)
 	require.Equal(t, 3, allow(t, first, "a", 0).Remaining)
 }
 
