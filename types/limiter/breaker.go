@@ -49,7 +49,7 @@ func (l *Limiter) allowWithin(
 ) (r reservation, slow bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if r, err = l.reserve(ctx, key, 1, 0); err != nil {
+	if err = l.reserve(ctx, &r, key, 1, 0); err != nil {
 		err = l.wrap(err)
 		deadline, _ := ctx.Deadline()
 		slow = timeout-timeUntil(deadline) >= min(timeout, slowFailure)

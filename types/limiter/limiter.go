@@ -73,7 +73,7 @@ const maxLimits = 8
 // a program keeps alternating them on one key of s, calls fail with store.ErrOptions after a few dozen.
 func New(s *store.Store, prefix string, limits ...Limit) (*Limiter, error) {
 	if len(limits) == 0 || len(limits) > maxLimits {
-		return nil, fmt.Errorf("limiter: %w: New needs 1 to %d limits, not %d", store.ErrOptions, maxLimits, len(limits))
+		return nil, fmt.Errorf("limiter: %w: New needs 1 to %d limits", store.ErrOptions, maxLimits)
 	}
 	l := &Limiter{store: s, prefix: prefix, more: make([]rule, len(limits)-1)}
 	for i, limit := range limits {
@@ -128,7 +128,8 @@ func (l *Limiter) Allow(ctx context.Context, key string) (Result, error) {
 // AllowN takes n tokens from each of key's buckets, or none if one has fewer. With n = 0 it only reports their state.
 // The result is also valid with store.ErrNotDurable.
 func (l *Limiter) AllowN(ctx context.Context, key string, n int) (Result, error) {
-	r, err := l.reserve(ctx, key, n, 0)
+	var r reservation
+	err := l.reserve(ctx, &r, key, n, 0)
 	if failed(err) {
 		return Result{}, l.wrap(err)
 	}
@@ -167,36 +168,38 @@ func (r *reservation) chargeAt(i int) *charge {
 	return &r.more[i-1]
 }
 
-// reserve takes n tokens if they are available within maxDelay. If the store has taken them but has not confirmed
-// the write, reserve returns both the reservation and an error.
-func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.Duration) (reservation, error) {
+// reserve takes n tokens if they are available within maxDelay, and stores the outcome in the zero reservation r, which
+// is too large to return on the fast path. If the store has taken the tokens but has not confirmed the write, r is
+// granted in spite of the error.
+func (l *Limiter) reserve(ctx context.Context, r *reservation, key string, n int, maxDelay time.Duration) (err error) {
 	if len(l.more) > 0 {
-		return l.reserveAll(ctx, key, n, maxDelay)
+		*r, err = l.reserveAll(ctx, key, n, maxDelay)
+		return err
 	}
 	if n < 0 || n > l.burst {
-		return reservation{}, l.errTokens(n)
+		return l.errTokens(n)
 	}
 	if l.use.Mixed() && l.alternates(key, 0) {
-		return reservation{}, errAlternates
+		return errAlternates
 	}
 	cost := l.interval.times(n)
-	slack := l.slack(n)
+	slack := l.interval.times(l.burst - n)
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
-	var r reservation
-	var err error
-	r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom), l.layout})
+	after, granted, err := l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom), l.layout})
 	if failed(err) {
-		return reservation{}, err
+		return err
 	}
-	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {
-		return reservation{}, types.ErrDecode
+	if after.debt.micros < 0 || after.debt.frac < 0 {
+		return types.ErrDecode
 	}
-	r.before = r.after
-	if r.granted {
-		r.before.debt = l.interval.subtract(r.after.debt, cost)
+	r.granted = granted
+	r.before = after
+	r.after = after
+	if granted {
+		r.before.debt = l.interval.subtract(after.debt, cost)
 	}
 	r.delay = r.before.debt.minus(slack)
-	return r, err
+	return err
 }
 
 func (r *rule) errTokens(n int) error {

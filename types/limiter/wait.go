@@ -154,7 +154,7 @@ func (w waiter) send(ctx context.Context, current *reservation) (r reservation, 
 	if current != nil {
 		r, err = w.claim(ctx, *current)
 	} else {
-		r, err = w.reserve(ctx, w.key, w.tokens, w.maxDelay)
+		err = w.reserve(ctx, &r, w.key, w.tokens, w.maxDelay)
 	}
 	if err != nil && r.granted {
 		w.cancel(ctx, r)
