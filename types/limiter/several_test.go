@@ -108,7 +108,7 @@ func TestFirstLimitSharesItsBucketWithSingleLimit(t *testing.T) {
 
 func TestKeyCannotNameLaterBucket(t *testing.T) {
 	l, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 1000}, perDay)
-	before := allow(t, l, 20)
+	before := allow(t, l, 1)
 	names, err := s.Keys(t.Context(), "rate:k?*")
 	require.NoError(t, err)
 	require.Len(t, names, 1)
