@@ -32,7 +32,8 @@ type Durability struct {
 	// GrowthPercent and GrowthBytes control automatic log rewrites. The log is rewritten when its size is at least
 	// GrowthBytes, and at least GrowthPercent percent of the size of the snapshot that it continues. A negative
 	// GrowthPercent disables automatic rewrites (Redis: auto-aof-rewrite-percentage, auto-aof-rewrite-min-size).
-	// Unless they are disabled, the log is rewritten earlier if the disk is small. The defaults are 100 and 64 MiB.
+	// Unless they are disabled, the log is rewritten earlier if the disk is small, and a day after a change, which
+	// removes deleted values from the directory. The defaults are 100 and 64 MiB.
 	GrowthPercent int
 	GrowthBytes   int64
 	// NoCloseSnapshot keeps Store.Close from taking a snapshot that shortens the next Open. So does a negative

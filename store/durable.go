@@ -35,6 +35,9 @@ func (s *Store) manager() *durable.Manager { return bridge.Persistence(s) }
 // Save takes a snapshot and returns when it is on disk. Writes continue meanwhile. It returns ErrSaving if another
 // snapshot is in progress. O(keys).
 //
+// Save deletes the earlier log and snapshots, and with them the values that have been deleted or overwritten.
+// SECURITY.md lists the copies that remain.
+//
 // If a custom Options.Snapshots backend stalls, Save gives up as Backup does. Later calls return ErrSaving until
 // the stalled call to the backend has returned.
 //

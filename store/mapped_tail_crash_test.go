@@ -50,7 +50,7 @@ func (m *tailStore) tailPath() string {
 
 // write advances the clock by a second and commits n transactions.
 func (m *tailStore) write(n int) {
-	m.clock.now = m.clock.now.Add(time.Second)
+	m.clock.advance(time.Second)
 	for range n {
 		_, err := types.NewList[int](m, fmt.Sprint("list", n)).PushBack(m.t.Context(), int(m.Position()))
 		require.NoError(m.t, err)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestOpenPast(t *testing.T) {
 	digests, times := []string{digest(t, s)}, []time.Time{clock.now}
 	var backups [][]byte
 	for i := range 60 {
-		clock.now = clock.now.Add(time.Second)
+		clock.advance(time.Second)
 		key := fmt.Sprint("k", random.IntN(10))
 		switch random.IntN(3) {
 		case 0:
@@ -91,9 +92,22 @@ func TestOpenPast(t *testing.T) {
 }
 
 // stepClock is a clock that changes only when a test sets it. Its timers never fire.
-type stepClock struct{ now time.Time }
+type stepClock struct {
+	mu  sync.Mutex // the store reads now in the background; the test's goroutine may read it without the lock
+	now time.Time
+}
 
-func (c *stepClock) Now() time.Time { return c.now }
+func (c *stepClock) Now() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now
+}
+
+func (c *stepClock) advance(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.now = c.now.Add(d)
+}
 
 func (c *stepClock) AfterFunc(time.Duration, func()) store.Timer { return silent{} }
 
@@ -137,7 +151,7 @@ func TestOpenPastAcrossRestore(t *testing.T) {
 			s, err := store.Open(dir, options)
 			require.NoError(t, err)
 			write := func(key string) (at time.Time, state string, backup []byte) {
-				clock.now = clock.now.Add(time.Second)
+				clock.advance(time.Second)
 				put(t, s, key)
 				var b bytes.Buffer
 				_, err := s.Backup(t.Context(), &b)

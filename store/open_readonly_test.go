@@ -248,7 +248,7 @@ func TestReadOnlyStoreHidesExpiredData(t *testing.T) {
 		keys, err := s.Keys(ctx, "k*")
 		require.NoError(t, err)
 		require.Equal(t, visible, len(keys) == 1)
-		clock.now = clock.now.Add(time.Minute)
+		clock.advance(time.Minute)
 	}
 	require.Equal(t, m.Position(), s.Position())
 }

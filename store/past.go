@@ -35,7 +35,8 @@ type Point struct {
 //
 // The logs are the directories that hold the log's segments: the store's directory, an archive of older segments,
 // or both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them. A store's directory
-// has the log only since the last rewrite; to reach further back, set Options.Backup and use [OpenBackup].
+// has the log only since the last rewrite, and a change causes one within a day. To reach further back, set
+// Options.Backup and use [OpenBackup].
 //
 // OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
 // To continue from the recovered state, call Backup on the result and Restore that in a persistent store.

@@ -39,9 +39,9 @@ func ExampleStore_Restore() {
 	// Ada true <nil>
 }
 
-// This example restores yesterday's data after an accidental flush. That needs a backup from before that time, and
-// the log since the backup, which the store's directory has until the next rewrite. To reach further back, use
-// OpenBackup.
+// This example restores the data of an hour ago after an accidental flush. That needs a backup from before that time,
+// and the log since the backup, which the store's directory has until the next rewrite: for a day at most. To return to
+// any moment reliably, use OpenBackup.
 func ExampleOpenPast() {
 	ctx := context.Background()
 	check := func(err error) {
@@ -53,30 +53,30 @@ func ExampleOpenPast() {
 	check(err)
 	defer func() { _ = os.RemoveAll(dir) }()
 
-	clock := redistest.NewClock(time.Time{}) // lets this example skip days
+	clock := redistest.NewClock(time.Time{}) // lets this example skip hours
 	s, err := store.Open(dir, store.Options{Clock: clock})
 	check(err)
 	defer func() { _ = s.Close() }()
 	stock := types.NewCounter(s, "stock")
 
-	// Monday: the weekly backup.
+	// The nightly backup.
 	check(stock.Set(ctx, 100))
-	var weekly bytes.Buffer // or a file
-	_, err = s.Backup(ctx, &weekly)
+	var nightly bytes.Buffer // or a file
+	_, err = s.Backup(ctx, &nightly)
 	check(err)
 
-	// Tuesday: a write that only the log has.
-	clock.Advance(24 * time.Hour)
+	// In the morning: a write that only the log has.
+	clock.Advance(8 * time.Hour)
 	check(stock.Set(ctx, 75))
 
-	// Wednesday: the accident.
-	clock.Advance(30 * time.Hour)
+	// At noon: the accident.
+	clock.Advance(4 * time.Hour)
 	check(s.FlushAll(ctx))
 
-	// Recover the state of 24 hours ago in memory, and inspect it.
+	// Recover the state of an hour ago in memory, and inspect it.
 	check(s.Sync(ctx))
-	yesterday := store.Point{Time: clock.Now().Add(-24 * time.Hour)}
-	past, err := store.OpenPast(ctx, &weekly, yesterday, store.Options{}, os.DirFS(dir))
+	earlier := store.Point{Time: clock.Now().Add(-time.Hour)}
+	past, err := store.OpenPast(ctx, &nightly, earlier, store.Options{}, os.DirFS(dir))
 	check(err)
 	defer func() { _ = past.Close() }()
 	fmt.Println(types.NewCounter(past, "stock").Get(ctx))

@@ -68,6 +68,9 @@
 //
 // Save rules (Redis's save setting) use one timer or wait for the next change, so an idle store is never polled.
 //
+// The old files may hold deleted values, so the log is also rewritten when its oldest change is a day old. That is a
+// purge; see [PurgeSchedule].
+//
 // # Recovery
 //
 // Open loads the newest snapshot with one goroutine per processor, and then replays the log records after it. No

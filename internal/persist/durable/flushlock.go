@@ -29,7 +29,7 @@ func (j *journal) release() {
 	j.broadcast()
 }
 
-// withLog calls f with exclusive use of the log. The journal must have a log.
+// withLog calls f with exclusive use of the log. If the journal has never had a log, f must not use its argument.
 func (j *journal) withLog(f func(log persist.Log) error) error {
 	j.acquire()
 	err := f(j.log)

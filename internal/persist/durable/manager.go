@@ -48,7 +48,7 @@ type Options struct {
 type Config struct {
 	Rules []Rule // when to take snapshots automatically
 	// The log is rewritten when it has reached both GrowthPercent percent of the size of the last snapshot and
-	// GrowthMinSize bytes. A GrowthPercent of 0 disables automatic rewrites.
+	// GrowthMinSize bytes. A GrowthPercent of 0 disables automatic rewrites, including purges.
 	GrowthPercent int
 	GrowthMinSize int64
 	// IgnoreSaveErrors keeps accepting writes after a snapshot has failed. By default, if there are save rules,
@@ -105,6 +105,8 @@ type Manager struct {
 	backup  *backupSource // nil for none
 	loaded  atomic.Pointer[Loaded]
 
+	firstReplayed int64 // clock of the first record that Open has replayed
+
 	saveSem   chan struct{} // the save lock; see tryAcquire
 	closeOnce func() error  // calls close once
 	ctx       context.Context
@@ -123,6 +125,7 @@ type Manager struct {
 	timers          map[clocks.Timer]struct{}
 	status          status
 	ruleTimer       ruleTimer
+	purge           purgeState
 	repairScheduled bool // a repair of the failed log is scheduled
 }
 
@@ -201,6 +204,9 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 	if err == nil && manager.space != nil {
 		manager.space.sweep(ctx)
 	}
+	if err == nil {
+		manager.resumePurge()
+	}
 
 	// End is needed after an error too. The journal is attached inside it, because keys begin to expire as soon as it
 	// returns, and an expiration that the log missed would leave a gap.
@@ -238,6 +244,9 @@ func Open(ctx context.Context, eng *engine.Engine, opts Options) (*Manager, erro
 		_ = manager.space.await(ctx) // the check continues if ctx is done
 	}
 	manager.limitSegments(ctx)
+
+	// A purge that the previous run has postponed is awaited, because this run may end as early.
+	manager.purgeIfDue(ctx)
 	onPanic = nil
 
 	if manager.backup != nil {
@@ -396,6 +405,7 @@ func (m *Manager) stop() {
 	if m.ruleTimer.timer != nil {
 		m.ruleTimer.timer.Stop()
 	}
+	m.purge.stopTimer()
 	m.eng.OnChange(nil)
 	m.journal.disableTimers()
 }

@@ -230,6 +230,9 @@ func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, p
 	var n int64
 	m.found.Log, err = m.log.Replay(ctx, m.History(), after, func(rec persist.Record) error {
 		n++
+		if n == 1 {
+			m.firstReplayed = rec.Clock
+		}
 		m.status.recorded -= int64(len(rec.Effects)) + recordOverhead
 		if n%progressInterval == 0 {
 			progress(Progress{"log", n, 0})

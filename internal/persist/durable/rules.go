@@ -27,7 +27,10 @@ const (
 
 // checkRules starts a snapshot if a save rule requires one. Otherwise it schedules the next check: when a rule's
 // interval elapses, after the next change, or in a second if the store is changing. An idle store is never polled.
+// checkRules also schedules the next purge.
 func (m *Manager) checkRules() {
+	m.schedulePurge()
+
 	rules := m.Config().Rules
 	if m.snaps == nil || len(rules) == 0 {
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/persist/vfs"
+	"github.com/residedb/reside/internal/persist/wal"
 	"github.com/residedb/reside/persist"
 )
 
@@ -35,10 +36,10 @@ func (m *Manager) Save(ctx context.Context) error {
 	err := m.tryAcquire()
 
 	// On a small disk, a rewrite is running most of the time, so Save would rarely succeed without waiting for it. A new
-	// backup takes its first snapshot just after Open, when a program does not expect one.
+	// backup takes its first snapshot just after Open, when a program does not expect one. Nor does it expect a purge.
 	forSpace := m.space != nil && m.space.rewriting.Load()
 	forBackup := m.backup != nil && m.backup.saving.Load()
-	if err == ErrSaving && (forSpace || forBackup) {
+	if err == ErrSaving && (forSpace || forBackup || m.purge.running.Load()) {
 		err = m.acquire(ctx)
 	}
 	if err != nil {
@@ -127,6 +128,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
 	var recorded int64
+	logWasOff := why != openingLog && !m.LogOn() // it stays off, because enabling it needs the save lock
 	job := snapshotJob{
 		eng:          m.eng,
 		how:          how,
@@ -148,9 +150,12 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 
 	// The log is restarted and trimmed only after the snapshot is durable. Until then a crash needs the old snapshot
 	// and all records after it.
+	var leftover bool
 	if err == nil {
 		m.saved.Store(true)
-		err = m.advance(about.Position)
+		leftover, err = m.advance(about.Position, logWasOff)
+		leftover = leftover || m.hasSurplusSnapshots()
+		ClearPostponed(m.files.fs)
 	}
 
 	// The journal may be buffering records for this snapshot, and their writers may be waiting for it.
@@ -164,6 +169,9 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 		s.end(about.Position, m.eng.Now(), err)
 		if err == nil {
 			s.recorded = recorded
+			m.purge.Done()
+			m.purge.stopTimer()
+			m.purge.leftover = leftover
 		}
 	})
 	if errors.Is(err, asynclog.ErrInternal) {
@@ -189,15 +197,22 @@ func (m *Manager) onSnapshot(tx *engine.Tx, why reason) {
 }
 
 // advance is called when the snapshot at position is durable. It repairs the log if necessary, and deletes the
-// records that the snapshot covers.
-func (m *Manager) advance(position int64) error {
+// records that the snapshot covers. leftover reports that some of them remain. logWasOff says that the log was
+// disabled when the snapshot began.
+func (m *Manager) advance(position int64, logWasOff bool) (leftover bool, err error) {
+	if logWasOff {
+		err := m.discardLog()
+		return err != nil, nil
+	}
+
+	// A log that was disabled during the snapshot may have later records, which a restart replays.
 	if !m.LogOn() {
-		return nil
+		return true, nil
 	}
 
 	mended, err := m.journal.repair(position)
 	if err != nil {
-		return err
+		return true, err
 	}
 
 	// Records that were added during a repair have no timer, so they are written and synced here. A pending segment
@@ -212,19 +227,26 @@ func (m *Manager) advance(position int64) error {
 	m.journal.skipOverflow(position)
 
 	// A failure to delete old records does not fail the snapshot. The next snapshot tries again.
-	m.trimLog(position)
-	return nil
+	trimmed := m.trimLog(position)
+	return !trimmed, nil
 }
 
-// trimLog deletes the log records up to position, and logs a failure.
-func (m *Manager) trimLog(position int64) {
-	err := m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
+// trimLog deletes the log records up to position, also from the memory-mapped tail. It logs a failure, and then
+// returns false.
+func (m *Manager) trimLog(position int64) (ok bool) {
+	err := m.journal.withLog(func(log persist.Log) error {
+		if files, ok := m.log.(*wal.Log); ok {
+			files.EraseTail(position, &m.journal.mu)
+		}
+		return log.Trim(position)
+	})
 	if err != nil {
 		m.eng.Log().Emit("trim", slog.LevelWarn, "cannot delete old records of the append-only log", "error", err)
 	}
 	if m.backup != nil {
 		m.backup.onTrim()
 	}
+	return err == nil
 }
 
 // updateDiskError takes the result of a snapshot. A success makes the engine accept writes again. A failure makes

@@ -80,7 +80,7 @@
 // Recovery takes from the tail buffer only the entries that continue the log's last record without a gap and whose
 // checksums chain together. It ignores the rest: entries that are already in the log, and fragments left by a power
 // failure, since pages reach the disk in any order. Close removes the tail buffer. Releases that predate the tail
-// buffer remove it when they open the log.
+// buffer remove it when they open the log. [Log.EraseTail] overwrites the entries that a snapshot has made obsolete.
 //
 // # Torn tails and corruption
 //

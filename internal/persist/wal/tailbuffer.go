@@ -28,6 +28,7 @@ type tailBuffer struct {
 	name       string
 	head       []byte
 	parts      []io.Closer // mapped regions of the file
+	blocks     [][]byte    // all blocks, whatever their state
 	size       int         // total mapped size
 	salt       uint64
 	faulted    atomic.Bool // a write to the mapping has faulted
@@ -50,7 +51,7 @@ func newTailBuffer(d vfs.Mapper, segHeader header) (*tailBuffer, error) {
 		return nil, err
 	}
 	m.head = memory[:tailHeaderSize]
-	m.free = blocksOf(memory[tailHeaderSize:])
+	m.free = m.addBlocks(memory[tailHeaderSize:])
 	h := tailHeader{history: segHeader.history, salt: m.salt, segments: [2]uint64{segHeader.salt(), segHeader.salt()}}
 	m.store(func() { copy(m.head, h.encode()) })
 	return m, nil
@@ -67,10 +68,12 @@ func (m *tailBuffer) extend(by int) ([]byte, error) {
 	return memory, nil
 }
 
-func blocksOf(memory []byte) (blocks [][]byte) {
+// addBlocks divides newly mapped memory into blocks, and returns them.
+func (m *tailBuffer) addBlocks(memory []byte) (blocks [][]byte) {
 	for at := len(memory); at > 0; at -= tailBlockSize {
 		blocks = append(blocks, memory[at-tailBlockSize:at:at])
 	}
+	m.blocks = append(m.blocks, blocks...)
 	return blocks
 }
 
@@ -89,7 +92,7 @@ func (m *tailBuffer) grow(d vfs.FS) {
 
 	// Keep may be using the free list concurrently, so the new blocks wait in more until the next rotate.
 	if memory, err := m.extend(blocks * tailBlockSize); err == nil { // on error, continue at the current size
-		m.more = append(m.more, blocksOf(memory)...)
+		m.more = append(m.more, m.addBlocks(memory)...)
 	}
 	m.overflowed.Store(false)
 }

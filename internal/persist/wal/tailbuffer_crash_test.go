@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -120,6 +121,7 @@ func (k *tailFixture) sync() {
 func (k *tailFixture) save() {
 	k.begin()
 	k.snapshot = k.written
+	k.log.EraseTail(k.snapshot, new(sync.Mutex))
 	require.NoError(k.t, k.log.Trim(k.snapshot))
 }
 
