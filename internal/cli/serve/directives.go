@@ -49,6 +49,8 @@ func (p *Plan) directives() map[string]directive {
 		"appendfilename":     text(&p.aofName),
 		"appenddirname":      text(&p.aofDir),
 
+		"auto-aof-rewrite-percentage": p.rewritePercentage,
+
 		"backup-to":        p.setBackupTo,
 		"backup-interval":  duration(&p.Store.Backup.Interval),
 		"backup-retention": duration(&p.Store.Backup.Retention),
@@ -88,6 +90,16 @@ func Names() []string {
 	all = slices.DeleteFunc(all, func(name string) bool { return redisconf.IgnoreReason(name) != "" })
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// rewritePercentage keeps Open from rewriting the log if rewrites are disabled. The server validates and applies the
+// value too, but only after Open.
+func (p *Plan) rewritePercentage(v string) error {
+	p.Store.Durability.GrowthPercent = 0
+	if v == "0" {
+		p.Store.Durability.GrowthPercent = -1
+	}
+	return nil
 }
 
 func text(to *string) directive {
