@@ -26,7 +26,9 @@ type memoryCluster struct {
 	t         *testing.T
 	dirs      [3]string
 	nodes     [3]*cluster.Node
-	listeners sync.Map // by address
+	listeners sync.Map      // by address
+	timeout   time.Duration // 0 for the default
+	clock     store.Clock   // nil for the default
 }
 
 type memoryListener struct {
@@ -84,7 +86,8 @@ func (c *memoryCluster) start(pause time.Duration, indexes ...int) {
 		opens.Go(func() {
 			c.nodes[i], errs[i] = cluster.Open(c.t.Context(), cluster.Options{
 				Addr: l.addr.String(), Listener: l, Dial: c.dial, Dir: c.dirs[i], Secret: testcluster.Secret,
-				Peers: cluster.List("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"),
+				Peers:   cluster.List("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"),
+				Timeout: c.timeout, Clock: c.clock,
 			})
 		})
 		time.Sleep(pause)

@@ -30,7 +30,8 @@ func (n *Node) openDir(ctx context.Context) (*disk.Dir, disk.Contents, error) {
 	if err != nil {
 		return nil, disk.Contents{}, err
 	}
-	return disk.Open(ctx, dir, disk.Options{})
+	n.purger.dir = dir
+	return disk.Open(ctx, dir, disk.Options{OnData: n.purger.observe})
 }
 
 // rejectRedisFiles returns an error if a new node would start empty beside the data files of Redis.

@@ -20,6 +20,7 @@ type Node struct {
 	frontStore   *store.Store   // owns front
 	core         *node.Node
 	dir          *disk.Dir // nil without Options.Dir
+	purger       purger
 	server       *server.Server
 	network      network
 	store, local *store.Store

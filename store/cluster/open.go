@@ -129,6 +129,7 @@ func (n *Node) load(ctx context.Context) (err error) {
 		}
 		n.dir = cfg.Dir
 		n.onClose(n.closeDir)
+		n.purger.resume(n.front.Now())
 	}
 
 	// Cleanups run in reverse, so the tasks have ended before the directory is closed. The cleanups that make them end
@@ -206,7 +207,15 @@ func (n *Node) start(ctx context.Context) error {
 		Clock: o.Clock, Logger: o.Logger,
 	})
 	n.onClose(n.drain)
-	return n.core.AwaitReplay(ctx)
+	if err := n.core.AwaitReplay(ctx); err != nil {
+		return err
+	}
+
+	// A purge before the end of the replay would take snapshots that cover too few entries.
+	if n.dir != nil {
+		n.tasks.Go(n.front.Contained("purging the directory", n.runPurges))
+	}
+	return nil
 }
 
 func (n *Node) accept(l net.Listener) {

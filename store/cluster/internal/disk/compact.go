@@ -88,9 +88,7 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 				return best
 			}
 			pinning = append(pinning, id)
-			for _, span := range s.spans {
-				cost += span.size
-			}
+			cost += s.entryBytes()
 		}
 
 		gain += d.segments[i].size

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/persist/wal"
 )
 
-// A Dir is an open node directory. Write and SetIdentity must be called by one goroutine at a time, and Close after
-// all other calls have returned. The other methods are safe for concurrent use.
+// A Dir is an open node directory. Write, SetIdentity, Seal and Purge must be called by one goroutine at a time, and
+// Close after all other calls have returned. The other methods are safe for concurrent use.
 type Dir struct {
 	fs           directory
 	lock         io.Closer // nil after Close
@@ -21,6 +21,7 @@ type Dir struct {
 	size         atomic.Int64
 	free         atomic.Int64
 	fragments    atomic.Int64
+	hasData      atomic.Bool
 	replaced     atomic.Pointer[error] // the first error of Check
 	lastSnapshot atomic.Uint64         // highest number of a snapshot file
 
@@ -28,6 +29,8 @@ type Dir struct {
 	shards   map[int]*shardIndex
 	segments []segment
 	position int64    // last record of the log
+	lastData int64    // the last batch with data starts after this position; valid if hasData is set
+	sealed   int64    // position at the last Seal
 	garbage  []string // files to remove, unless they are in use, once the log and manifest are durable
 
 	log           *wal.Log     // may be nil
@@ -121,6 +124,7 @@ func (d *Dir) write(updates []Update) error {
 			u.Snapshot = nil
 		}
 		s.record(&u, after)
+		d.noteData(&u, after)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@
 // Recovery starts from the manifest's shards and applies every batch in the listed segments. Batches that are older
 // than the manifest do no harm, because updates only overwrite. Since the manifest holds everything else, a segment is
 // needed only for its entries. If a few entries keep much of the log, or many small segments, from being deleted, they
-// are appended again.
+// are appended again. [Dir.Purge] does that however many they are.
 //
 // # I/O errors
 //

@@ -101,6 +101,12 @@ func (s *simulation) run(steps int) {
 		case 2:
 			_ = s.dir.Close()
 			s.mem = s.mem.Kill()
+		case 3, 4:
+			_ = s.dir.Seal()
+			continue
+		case 5, 6, 7:
+			_ = s.dir.Purge()
+			continue
 		default:
 			continue
 		}

@@ -19,6 +19,8 @@ type Options struct {
 	// SegmentSize is the size in bytes at which a new log segment is started, unless the disk has little room.
 	// The default is 16 MiB.
 	SegmentSize int64
+	// OnData, if not nil, is called by Open with the data of each entry in the log, even if a snapshot covers it.
+	OnData func(data []byte)
 }
 
 const defaultSegmentSize = 16 << 20
@@ -64,7 +66,7 @@ func Open(ctx context.Context, fs vfs.FS, o Options) (*Dir, Contents, error) {
 	c := Contents{Shards: map[int]*Shard{}}
 	files, err := fs.List()
 	if err == nil {
-		err = d.load(ctx, files, &c)
+		err = d.load(ctx, files, &c, o.OnData)
 	}
 	if err != nil {
 		return nil, Contents{}, errors.Join(err, d.Close())
@@ -76,8 +78,8 @@ func Open(ctx context.Context, fs vfs.FS, o Options) (*Dir, Contents, error) {
 	return d, c, nil
 }
 
-// load reads the directory, which has the given files, into d and contents.
-func (d *Dir) load(ctx context.Context, files []string, contents *Contents) error {
+// load reads the directory, which has the given files, into d and contents. onData is Options.OnData.
+func (d *Dir) load(ctx context.Context, files []string, contents *Contents, onData func([]byte)) error {
 	if !slices.Contains(files, manifestName) {
 		return checkNew(files)
 	}
@@ -97,6 +99,12 @@ func (d *Dir) load(ctx context.Context, files []string, contents *Contents) erro
 		contents.Shards[u.Shard].apply(u)
 		contents.Shards[u.Shard].appendEntries(u.Entries)
 		d.shard(u.Shard).record(u, after)
+		d.noteData(u, after)
+		for _, e := range u.Entries {
+			if onData != nil && carriesData(e) {
+				onData(e.GetData())
+			}
+		}
 	}
 
 	// The manifest comes first, because its updates are resets, which would discard the entries from the log.

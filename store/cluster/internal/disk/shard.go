@@ -126,6 +126,14 @@ func (s *shardIndex) record(u *Update, after int64) {
 	}
 }
 
+// entryBytes returns the approximate size of the entries after the snapshot.
+func (s *shardIndex) entryBytes() (size int64) {
+	for _, span := range s.spans {
+		size += span.size
+	}
+	return size
+}
+
 // bounds holds the index of a shard's snapshot, and that of its last entry if that is greater.
 type bounds struct{ snapshot, last uint64 }
 

@@ -54,6 +54,7 @@ type Node struct {
 	peers         peers
 	writer        writer
 	checkpoints   checkpoints
+	purge         purge
 }
 
 // An event is a frame from a peer, or a function to call in the loop.

@@ -58,6 +58,7 @@ func randomRun(t *testing.T, seed uint64) (trace uint64) {
 		for s.now < 80*time.Second {
 			s.run(s.upTo(s.upTo(pace) + 1))
 			f.inject()
+			f.each((*machine).startPurge)
 		}
 		s.run(maxFault)
 		f.heal()

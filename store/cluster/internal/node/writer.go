@@ -149,6 +149,9 @@ func (n *Node) startWrite() {
 
 	// The queue may be reordered only now, between batches, because endWrite identifies a batch by its length.
 	n.queueCheckpoints()
+	if started := n.continuePurge(); started {
+		return
+	}
 	count, bytes := writer.nextBatch(n.cfg.Dir.Free() / 8)
 	if count == 0 {
 		return
