@@ -47,9 +47,9 @@ type DB struct {
 // UNIX socket. When the owner closes or dies, one of the others takes over in the background, with its own options.
 // store/resp/SHARING.md in the repository describes what clients see meanwhile.
 //
-// Open waits for an owner that is loading. If the owner is on another host or has used store.Open, it fails with
-// persist.ErrLocked after so.LockTimeout, but no earlier than after a second. so.ImportFrom applies only if Open finds
-// no owner.
+// Open waits for an owner that is loading, however long that takes; see [OpenContext]. If the owner is on another host
+// or has used store.Open, Open fails with persist.ErrLocked after so.LockTimeout, or a second if that is longer.
+// so.ImportFrom applies only if Open finds no owner.
 //
 // A process never takes over if the last owner had a backup, a password or a stricter sync policy, and it has not. Once
 // no owner is left, its Open and Dial fail. To weaken these options on purpose, delete the file OWNER in dir.
@@ -63,11 +63,14 @@ func OpenContext(ctx context.Context, dir string, so store.Options, o Options) (
 		return nil, err
 	}
 	db := &DB{dir: dir, storeOptions: so, options: o, served: make(chan struct{}, 1), done: make(chan struct{})}
+	db.log = asynclog.New(so.Logger, -1)
 	r, err := db.findRole(ctx, max(so.LockTimeout, owner.Gap))
 	if err != nil {
+		db.log.Close()
 		return nil, err
 	}
 	if err := db.start(r); err != nil {
+		db.log.Close()
 		return nil, errors.Join(err, r.leave())
 	}
 	return db, nil
@@ -85,7 +88,6 @@ func (db *DB) start(r role) (err error) {
 		return err
 	}
 	db.opened = true
-	db.log = asynclog.New(db.storeOptions.Logger, -1)
 	db.ctx, db.cancel = context.WithCancel(context.Background())
 	db.server.Store(r.server)
 	go db.run(r)
@@ -164,14 +166,20 @@ func (db *DB) Close() error {
 }
 
 // Dialer returns a function like [DB.Dial] for a program that must never own dir. The function waits for an owner that
-// is loading, and fails if no process has served dir for a second.
+// is loading. If there is none, it waits a second for one, and later calls fail at once until it finds one again.
 func Dialer(dir string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	abs, absErr := filepath.Abs(dir)
+	var absent atomic.Bool // clients retry a dial many times, which would multiply the wait
 	return func(ctx context.Context, _, _ string) (net.Conn, error) {
 		if absErr != nil {
 			return nil, dialError(dir, absErr)
 		}
-		c, err := owner.Dial(ctx, abs)
+		dial := owner.Dial
+		if absent.Load() {
+			dial = owner.Connect
+		}
+		c, err := dial(ctx, abs)
+		absent.Store(errors.Is(err, owner.ErrAbsent))
 		if err != nil {
 			return nil, dialError(abs, err)
 		}

@@ -29,9 +29,14 @@ import (
 // A lock excludes other stores in the same process too, so each DB in these tests stands for a process. Package
 // internal/test/interop/handover uses real ones.
 
-// sharedDir returns a new directory. It skips the test if the system has no UNIX sockets.
+// sharedDir makes the test parallel, and returns the result of socketDir.
 func sharedDir(t *testing.T) string {
 	t.Parallel()
+	return socketDir(t)
+}
+
+// socketDir returns a new directory. It skips the test if the system has no UNIX sockets.
+func socketDir(t *testing.T) string {
 	dir, err := filepath.EvalSymlinks(testenv.SocketDir(t))
 	require.NoError(t, err)
 	l, err := net.Listen("unix", filepath.Join(dir, "s"))
@@ -199,6 +204,26 @@ func TestCallsWaitForOwnerThatIsLoading(t *testing.T) {
 	newPeer(t, c).do("GET k", "$1\r\nv\r\n")
 }
 
+func TestOpenLogsLongWait(t *testing.T) {
+	defer func(d time.Duration) { slowOwner = d }(slowOwner)
+	slowOwner = time.Millisecond
+	dir := socketDir(t)
+	first := openDefault(t, dir)
+	dialDB(t, first).do("CLIENT PAUSE 1000000", "+OK\r\n")
+
+	var log logBuffer
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	opened := make(chan error, 1)
+	go func() {
+		_, err := OpenContext(ctx, dir, store.Options{Logger: log.logger()}, Options{})
+		opened <- err
+	}()
+	log.await(t, "still waiting for the directory's owner")
+	cancel()
+	require.ErrorIs(t, <-opened, context.Canceled)
+}
+
 func TestOpenBesideOwnerThatDoesNotShare(t *testing.T) {
 	dir := sharedDir(t)
 	s, err := store.Open(dir, store.Options{})
@@ -223,8 +248,16 @@ func TestDialerNeverOwns(t *testing.T) {
 	newPeer(t, nc).do("SET k v", "+OK\r\n")
 
 	require.NoError(t, db.Close())
-	_, err = Dialer(dir)(t.Context(), "", "")
+	dial := Dialer(dir)
+	_, err = dial(t.Context(), "", "")
 	require.ErrorContains(t, err, "no process serves the directory")
+	const retries = 1000 // which would outlast the context if each waited
+	ctx := within(t, testTimeout)
+	for range retries {
+		_, err = dial(ctx, "", "")
+		require.ErrorIs(t, err, owner.ErrAbsent)
+	}
+
 	_, err = Dialer(filepath.Join(dir, "typo"))(t.Context(), "", "")
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	require.NoDirExists(t, filepath.Join(dir, "typo"))

@@ -153,7 +153,7 @@ func (db *DB) findRole(ctx context.Context, patience time.Duration) (role, error
 		if !errors.As(err, new(waitingError)) {
 			return r, err
 		}
-		link, connectErr := owner.Connect(ctx, db.dir)
+		link, connectErr := db.connect(ctx)
 		switch {
 		case connectErr == nil:
 			return role{link: link}, nil
@@ -166,6 +166,22 @@ func (db *DB) findRole(ctx context.Context, patience time.Duration) (role, error
 		}
 		return role{}, waitingError{dialError(db.dir, connectErr)}
 	}
+}
+
+// slowOwner is the time after which a wait for the owner is logged. It is a variable for tests.
+var slowOwner = 30 * time.Second
+
+// connect is like owner.Connect, but logs a long wait. An owner that is suspended looks like one that is loading.
+func (db *DB) connect(ctx context.Context) (net.Conn, error) {
+	dir := db.dir
+	slow, cancel := context.WithTimeout(context.Background(), slowOwner)
+	defer cancel()
+	stop := context.AfterFunc(slow, func() {
+		db.log.Emit("slow owner", slog.LevelWarn, "still waiting for the directory's owner, which is loading, closing or suspended",
+			"dir", dir)
+	})
+	defer stop()
+	return owner.Connect(ctx, dir)
 }
 
 // own makes one attempt to become the owner.
@@ -236,7 +252,7 @@ func (db *DB) prepareToServe(r role) error {
 // unreachableError returns the error for a directory that is locked, but has no socket that answers.
 func unreachableError(dir string) error {
 	err := fmt.Errorf("resp: cannot open the store in %q: %w, which does not answer on the directory's socket: it has used "+
-		"store.Open, or runs on another host; stop it, or wait for it with LockTimeout", dir, persist.ErrLocked)
+		"store.Open, or runs on another host, or reside.sock was deleted; stop it, or wait for it with LockTimeout", dir, persist.ErrLocked)
 	return asynclog.Describe(err, err.Error())
 }
 
