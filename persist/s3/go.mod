@@ -9,7 +9,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.12
 	github.com/aws/smithy-go v1.28.11
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/residedb/reside v0.0.0-20270110021229-76331ea78230
+	github.com/residedb/reside v0.0.0-20270110045252-52068b639d79
 	github.com/stretchr/testify v1.12.1
 )
 

@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.27.0
 
-require github.com/residedb/reside v0.0.0-20270110021229-76331ea78230
+require github.com/residedb/reside v0.0.0-20270110045252-52068b639d79
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/redis/rueidis v1.0.80
-	github.com/residedb/reside v0.0.0-20270110021229-76331ea78230
+	github.com/residedb/reside v0.0.0-20270110045252-52068b639d79
 	github.com/stretchr/testify v1.12.1
 )
 
