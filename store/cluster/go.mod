@@ -4,8 +4,8 @@ go 1.27.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/residedb/reside v0.0.0-20270110022307-dacfdc490898
-	github.com/residedb/reside/store/remote v0.0.0-20270110022307-dacfdc490898
+	github.com/residedb/reside v0.0.0-20270110045304-292cc9ca1561
+	github.com/residedb/reside/store/remote v0.0.0-20270110045304-292cc9ca1561
 	github.com/stretchr/testify v1.12.1
 	github.com/urfave/cli/v3 v3.17.1
 	go.etcd.io/raft/v3 v3.7.0
