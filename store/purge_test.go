@@ -269,6 +269,32 @@ func (c *shiftedClock) AfterFunc(d time.Duration, f func()) store.Timer {
 	})
 }
 
+// Active expiration has not run yet, because it waits for the clock to move.
+func TestSnapshotAfterOpenOmitsExpiredValues(t *testing.T) {
+	for name, rewrite := range map[string]func(p *purgeTest){
+		"Save":            (*purgeTest).save,
+		"overdue rewrite": func(p *purgeTest) { p.restartAfter(0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runPurgeTest(t, store.Durability{}, func(p *purgeTest) {
+				require.NoError(p, types.NewString[string](p.store, "key").SetFor(p.Context(), secretValue, time.Minute))
+				p.opts.Clock = redistest.NewClock(time.Now().Add(2 * purgeAge))
+				p.restartAfter(0)
+				require.NotEmpty(p, p.filesWithSecret())
+
+				rewrite(p)
+				require.NoError(p, p.store.Close())
+				require.Empty(p, p.filesWithSecret())
+				p.open()
+				require.Equal(p, int64(2), p.store.Position(), "expected the write and its expiration")
+				snapshots := filesIn(p.T, p.dir, "snapshot-*")
+				require.Len(p, snapshots, 1)
+				require.Contains(p, snapshots[0], "0002.", "expected the snapshot to follow the expiration")
+			})
+		})
+	}
+}
+
 func TestStoreWithoutChangesIsNotPurged(t *testing.T) {
 	runPurgeTest(t, store.Durability{}, func(p *purgeTest) {
 		clock := new(shiftedClock)

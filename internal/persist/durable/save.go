@@ -127,6 +127,12 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 	_ = m.checkFiles() // this snapshot replaces lost files, or fails too
 
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
+
+	// Active expiration may be behind, as just after Open, and the snapshot would retain the expired values.
+	if why == manual || why == foreground || why == rewriting {
+		m.eng.ExpireDue()
+	}
+
 	var recorded int64
 	logWasOff := why != openingLog && !m.LogOn() // it stays off, because enabling it needs the save lock
 	job := snapshotJob{
