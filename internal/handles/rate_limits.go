@@ -88,6 +88,9 @@ const (
 	// A quick switch adds two to a bucket's score, and a slow one subtracts one, so a pair of checks per request
 	// raises the score at any rate of requests. maxScore leaves room for the calls that race with a change of a limit.
 	maxScore = 64
+	// Those calls come in a burst. Quick switches back are thus also an alternation if they recur in maxBursts separate
+	// seconds, which finds it at a low rate of requests.
+	maxBursts = 5
 	// A limit has replaced the previous one if it is used settledCalls times in a row.
 	settledCalls = 5
 	// An entry survives missesPerPoint calls for other buckets per point of its score, so that it can reach maxScore
@@ -105,10 +108,12 @@ type bucketUses [1024]struct {
 type bucketUse struct {
 	hash     uint64
 	lastCall int64        // in Unix milliseconds
+	burstAt  int64        // when bursts was last incremented
 	recent   [4]RateLimit // the limit of the last call, and those before the last switches
 	settled  RateLimit    // the last limit that has reached settledCalls
 	calls    int32        // since the last switch, up to settledCalls
 	score    int32
+	bursts   int32 // since the score was zero
 	misses   int32 // the calls for other buckets since the last one for this
 }
 
@@ -156,6 +161,16 @@ func (u *bucketUse) record(limit RateLimit, now int64) (alternates bool) {
 		u.score = max(u.score-1, 0)
 		return false
 	}
+	if u.score == 0 {
+		u.bursts = 0
+	}
 	u.score = min(u.score+2, maxScore)
-	return returns && u.score == maxScore
+	if !returns {
+		return false
+	}
+	if now-u.burstAt > quickSwitch.Milliseconds() {
+		u.burstAt = now
+		u.bursts = min(u.bursts+1, maxBursts)
+	}
+	return u.score == maxScore || u.bursts == maxBursts
 }

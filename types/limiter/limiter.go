@@ -70,7 +70,7 @@ const maxLimits = 8
 //
 // A bucket that was used under another limit lacks the same number of tokens, up to the new burst, and refills at the
 // new rate. Two limiters with different limits therefore must not check the same key, or neither limit would hold. If
-// a program keeps alternating them on one key of s, calls fail with store.ErrOptions after a few dozen.
+// a program keeps alternating them on one key of s, calls fail with store.ErrOptions after a few dozen at most.
 func New(s *store.Store, prefix string, limits ...Limit) (*Limiter, error) {
 	if len(limits) == 0 || len(limits) > maxLimits {
 		return nil, fmt.Errorf("limiter: %w: New needs 1 to %d limits", store.ErrOptions, maxLimits)

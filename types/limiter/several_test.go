@@ -202,8 +202,14 @@ func TestAlternatingLimitersFail(t *testing.T) {
 				clock := redistest.NewClock(time.Time{})
 				first, s := newLimiter(t, clock, limits[0])
 				second := limiterOn(t, s, limits[1])
+
+				// A flood may look like calls that race with a change.
+				maxChecks := 10
+				if pause < time.Second {
+					maxChecks = 20
+				}
 				var err error
-				for checks := 0; err == nil && checks < 100; {
+				for checks := 0; err == nil && checks < maxChecks; {
 					var r limiter.Result
 					r, err = first.Allow(t.Context(), "secret")
 					if r.Allowed {
@@ -241,6 +247,12 @@ func TestChangingLimitsAreNoAlternation(t *testing.T) {
 				return "k", both[i%2], 0
 			}
 			return "k", both[i/20%2], 0
+		},
+		"late calls after each change": func(i int) (string, limiter.Limit, time.Duration) {
+			if i%20 == 10 {
+				return "k", both[(i/20+1)%2], 0
+			}
+			return "k", both[i/20%2], 500 * time.Millisecond
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 //
 // A job keeps the limit that it was added with, so a new rate applies once the key's earlier jobs have started. Jobs
 // with different limits need different keys, because the higher limit would refill the lower. If a program keeps
-// alternating limits for one key, adding its jobs fails with store.ErrOptions after a few dozen.
+// alternating limits for one key, adding its jobs fails with store.ErrOptions after a few dozen at most.
 type Limit struct {
 	// Key identifies the jobs that share the limit, such as those of one tenant. It may be empty.
 	Key string
