@@ -3,6 +3,7 @@ package debug
 import (
 	"hash/maphash"
 	"strings"
+	"unicode"
 )
 
 // This file finds the numbers and IDs in an error message. It does not interpret any other text.
@@ -93,6 +94,14 @@ func idLen(s, word string) int {
 // 62 does. A name such as S3NoSuchBucket does not.
 func isRandom(word string) bool {
 	const minSwitches = 5
+
+	// An ID in base 32 may have few digits, but no name without separators is that long in one case.
+	const minBase32Len = 20
+	hasOneCase := !strings.ContainsFunc(word, unicode.IsLower) || !strings.ContainsFunc(word, unicode.IsUpper)
+	if hasOneCase && len(word) >= minBase32Len {
+		return true
+	}
+
 	switches := 0
 	for i := 1; i < len(word); i++ {
 		startsCapital := isLower(word[i-1]) && isUpper(word[i])

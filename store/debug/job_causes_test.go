@@ -140,6 +140,7 @@ func TestOnlyNumbersAndIDsAreParts(t *testing.T) {
 		"commit abcdef12 at 0xc000ab +0x1f":                             "abcdef12 0xc000ab 0x1f",
 		"ch_3MmlLrLkdIwHu7ix0snN0B15":                                   "3MmlLrLkdIwHu7ix0snN0B15",
 		"01ARZ3NDEKTSV4RRFFQ69G5FAV":                                    "01ARZ3NDEKTSV4RRFFQ69G5FAV",
+		"ch_FJKZZDQ4NWUARAPEOIXXWUABCC":                                 "FJKZZDQ4NWUARAPEOIXXWUABCC",
 		"S3NoSuchBucket Base64DecodeErrorInTheBodyOfAReply":             "3 64",
 		`alice@example.com "Ada Li" /var/a.txt NoSuchKeyInADb deadbeef`: "",
 		"declined-card-from-bank-unauthorized":                          "",
