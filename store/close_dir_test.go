@@ -99,7 +99,7 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 				require.Empty(t, closed, "Close must wait for the snapshot in progress")
 				_, err := store.Open(dir, store.Options{})
 				require.ErrorIs(t, err, persist.ErrLocked)
-				require.ErrorContains(t, err, "see store/DEPLOYMENT.md")
+				require.ErrorContains(t, err, "share the directory with resp.Open")
 				gate.Open()
 				require.NoError(t, <-closed)
 				disk.Inject(nil)

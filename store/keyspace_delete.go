@@ -22,7 +22,9 @@ const deleteBatch = 512
 // It spares the keys of tables, queues and locks, including held locks and their fencing tokens, and the temporary
 // keys of remote.Copy and of remote transactions. A key of your own is spared only if it has the name and the type of
 // such a key, or the value and the TTL of a held lock. The keys of limiters are not spared. If it has spared a table
-// or a queue, it deletes all other keys, and then returns their number with [ErrSpared].
+// or a queue, it deletes all other keys, and then returns their number with [ErrSpared]. The keys of a table or a queue
+// begin with its Options.Prefix, not with its name, so one that is merely named like prefix is neither deleted nor
+// reported.
 //
 // DeletePrefix is not atomic. It works in batches of a few hundred keys, and holds no lock between them. A key that is
 // added during the call may or may not be deleted. After an error, such as the end of ctx, deleted is the number of

@@ -77,7 +77,8 @@ func TestEveryCommandOnAClosedStore(t *testing.T) {
 	}
 	c.do("MULTI\r\nSET k w\r\nEXEC", "+OK\r\n"+closed+"-EXECABORT Transaction discarded because of previous errors.\r\n")
 	c.do("MULTI\r\nGET k\r\nEXEC", "+OK\r\n"+closed+"-EXECABORT Transaction discarded because of previous errors.\r\n")
-	c.do("PING", "+PONG\r\n")
+	c.do("PING", closed)
+	c.do("ECHO a", "$1\r\na\r\n")
 }
 
 const closedError = "-ERR reside: the store is closed"
