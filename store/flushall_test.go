@@ -25,7 +25,7 @@ func TestFlushAllIsDurableWithoutLog(t *testing.T) {
 				var snaps persist.MemorySnapshots
 				o := store.Options{Durability: store.Durability{Snapshots: &snaps, NoLog: true}}
 				if rules == "none" {
-					o.Durability.Save = []store.SaveRule{}
+					o.Save = []store.SaveRule{}
 				}
 				s, err := store.OpenBackend(t.Context(), o)
 				require.NoError(t, err)

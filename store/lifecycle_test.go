@@ -338,7 +338,7 @@ func TestCloseEndsATransaction(t *testing.T) {
 		require.NoError(t, err)
 		keys, err := s.Keys(t.Context(), "*")
 		require.NoError(t, err)
-		require.Equal(t, []string{"before"}, keys, fmt.Sprint(o.Durability.NoLog))
+		require.Equal(t, []string{"before"}, keys, fmt.Sprint(o.NoLog))
 		require.NoError(t, s.Close())
 	}
 }

@@ -104,7 +104,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if err := o.checkForBackend(); err != nil {
 		return nil, err
 	}
-	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
+	s, err := open(ctx, newEngine(o), o, o.managerOptions(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
 	}

@@ -193,7 +193,7 @@ func TestImportFromWarnsOfMissingPath(t *testing.T) {
 	keysIn(t, dir, importDump)
 	var log bytes.Buffer
 	o := store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	o.Durability.ImportFrom = store.RedisData("dupm.rdb")
+	o.ImportFrom = store.RedisData("dupm.rdb")
 	s, err := store.Open(dir, o)
 	require.NoError(t, err)
 	require.NoError(t, s.Close())

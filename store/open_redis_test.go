@@ -75,7 +75,7 @@ func TestOpenImportsRedisFilesOnce(t *testing.T) {
 
 func TestImportSourceIsAPlainValue(t *testing.T) {
 	var o store.Options
-	o.Durability.ImportFrom = store.RedisData("") // as for a flag that is not set
+	o.ImportFrom = store.RedisData("") // as for a flag that is not set
 	s := store.New(o)
 	_, err := s.Len(t.Context())
 	require.NoError(t, err)

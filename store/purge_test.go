@@ -209,8 +209,8 @@ func TestPurgeWithoutLog(t *testing.T) {
 	t.Run("log of an earlier run", func(t *testing.T) {
 		runPurgeTest(t, store.Durability{}, func(p *purgeTest) {
 			p.leaveSecret()
-			p.opts.Durability.NoLog = true
-			p.opts.Durability.Save = []store.SaveRule{{After: time.Hour, Changes: 1000}}
+			p.opts.NoLog = true
+			p.opts.Save = []store.SaveRule{{After: time.Hour, Changes: 1000}}
 			p.restartAfter(time.Hour)
 			p.requirePurgeAfter(purgeAge - time.Hour)
 			reopenOn(p.T, p.store, p.dir)
@@ -377,7 +377,7 @@ func TestPurgeIsDisabledWithRewrites(t *testing.T) {
 		}
 
 		// Those runs have not postponed a purge.
-		p.opts.Durability.GrowthPercent = 0
+		p.opts.GrowthPercent = 0
 		p.restartAfter(0)
 		p.requirePurgeAfter(time.Hour)
 	})
@@ -488,7 +488,7 @@ func TestPurgeSparesOnlyCopies(t *testing.T) {
 		require.ElementsMatch(p, spared, p.filesWithSecretAfter(10*purgeAge))
 
 		// Without a log, a snapshot deletes more.
-		p.opts.Durability.NoLog = true
+		p.opts.NoLog = true
 		p.restartAfter(0)
 		p.save()
 		require.ElementsMatch(p, others, p.filesWithSecretAfter(0))

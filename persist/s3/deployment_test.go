@@ -83,7 +83,7 @@ func TestDeploymentsOnSeaweedFS(t *testing.T) {
 func runInstance(t *testing.T, b persist.Bucket) {
 	fmt.Println(0)
 	o := storeOptions(store.Backup{To: b, TakeOver: true})
-	o.Durability.LockTimeout = testenv.HangTimeout
+	o.LockTimeout = testenv.HangTimeout
 	s, err := store.Open(os.Getenv(writerDir), o)
 	require.NoError(t, err)
 	for commands := bufio.NewScanner(os.Stdin); commands.Scan(); {

@@ -19,12 +19,15 @@ type purger struct {
 
 // observe is called with the data of each log entry while the directory is being opened.
 func (p *purger) observe(data []byte) {
-	for first := range protocol.Records(data) {
+	for first, err := range protocol.Records(data) {
+		if err != nil {
+			return // applying the entry reports it
+		}
 		if !p.found || first.Clock < p.oldest {
 			p.oldest = first.Clock
 			p.found = true
 		}
-		break
+		return
 	}
 }
 

@@ -27,9 +27,9 @@ func TestSharedDirectory(t *testing.T) {
 	ctx := t.Context()
 	dir := filepath.Join(testenv.SocketDir(t), "my data")
 	first := must(resp.Open(dir, store.Options{}, resp.Options{}))
-	defer first.Close()
+	defer func() { _ = first.Close() }()
 	second := must(resp.Open(dir, store.Options{}, resp.Options{}))
-	defer second.Close()
+	defer func() { _ = second.Close() }()
 
 	var stores []*store.Store
 	for _, o := range []remote.Options{
@@ -41,7 +41,7 @@ func TestSharedDirectory(t *testing.T) {
 		{Addresses: []string{second.URL()}},
 	} {
 		s := must(remote.Open(ctx, o))
-		defer s.Close()
+		defer func() { _ = s.Close() }()
 		stores = append(stores, s)
 	}
 
@@ -67,13 +67,13 @@ func TestSharedDirectory(t *testing.T) {
 func TestWriteThatTheSocketRefusesIsRetried(t *testing.T) {
 	t.Parallel()
 	db := must(resp.Open(testenv.SocketDir(t), store.Options{}, resp.Options{}))
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 	var refuse atomic.Bool
 	s := must(remote.Open(t.Context(), remote.Options{Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c, err := db.Dial(ctx, "", "")
 		return refusingConn{c, &refuse}, err
 	}}))
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 
 	counter := types.NewCounter(s, "n")
 	must(counter.Incr(t.Context()))

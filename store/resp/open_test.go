@@ -228,7 +228,7 @@ func TestOpenBesideOwnerThatDoesNotShare(t *testing.T) {
 	dir := sharedDir(t)
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 
 	began := time.Now()
 	_, err = Open(dir, store.Options{LockTimeout: 2 * owner.Gap}, Options{})
@@ -387,7 +387,7 @@ func TestTakeoverIgnoresRedisFiles(t *testing.T) {
 	dir := sharedDir(t)
 	dump := func(value string) string {
 		s := store.New(store.Options{})
-		defer s.Close()
+		defer func() { _ = s.Close() }()
 		require.NoError(t, types.NewString[string](s, "k").Set(t.Context(), value))
 		var b bytes.Buffer
 		_, err := s.Export(t.Context(), &b, store.ExportOptions{})
@@ -507,7 +507,7 @@ func TestHandoverAnswersEveryCommandThatWasWritten(t *testing.T) {
 func TestPingFailsOnClosedStore(t *testing.T) {
 	s := store.New(store.Options{})
 	srv := NewServer(s, Options{})
-	defer srv.Close()
+	defer func() { _ = srv.Close() }()
 	p := dialMemory(t, srv)
 	require.NoError(t, s.Close())
 	p.do("PING", "-")

@@ -95,9 +95,9 @@ func Names() []string {
 // rewritePercentage keeps Open from rewriting the log if rewrites are disabled. The server validates and applies the
 // value too, but only after Open.
 func (p *Plan) rewritePercentage(v string) error {
-	p.Store.Durability.GrowthPercent = 0
+	p.Store.GrowthPercent = 0
 	if v == "0" {
-		p.Store.Durability.GrowthPercent = -1
+		p.Store.GrowthPercent = -1
 	}
 	return nil
 }

@@ -15,6 +15,6 @@ func TestDisabledRewritesApplyToOpen(t *testing.T) {
 		args := []string{"--dir", t.TempDir(), "--auto-aof-rewrite-percentage", value}
 		p, err := NewPlan(&console.Console{Out: io.Discard, Err: io.Discard}, args, nil)
 		require.NoError(t, err)
-		require.Equal(t, want, p.Store.Durability.GrowthPercent)
+		require.Equal(t, want, p.Store.GrowthPercent)
 	}
 }

@@ -133,7 +133,7 @@ func heartbeats(t *testing.T, root string) []string {
 // takeOver is like openBackedUp, with the option TakeOver.
 func takeOver(t *testing.T, root, dir string, hour int) *store.Store {
 	o := backedUp(root, hour)
-	o.Durability.Backup.TakeOver = true
+	o.Backup.TakeOver = true
 	s, err := store.Open(filepath.Join(root, dir), o)
 	require.NoError(t, err)
 	return s

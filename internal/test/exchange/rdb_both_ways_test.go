@@ -178,7 +178,7 @@ func TestFieldDeadlines(t *testing.T) {
 
 		old, err := rdb.At(t.TempDir(), rdb.Options{Version: 11})
 		require.NoError(t, err)
-		o.Durability.Snapshots = old
+		o.Snapshots = old
 		other, err := store.OpenBackend(t.Context(), o)
 		require.NoError(t, err)
 		defer func() { _ = other.Close() }()

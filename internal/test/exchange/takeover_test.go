@@ -23,7 +23,7 @@ func TestImportFromWarnsOfOmittedMetadata(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 		var log bytes.Buffer
 		o := store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-		o.Durability.ImportFrom = store.RedisData(name)
+		o.ImportFrom = store.RedisData(name)
 		s, err := store.Open(dir, o)
 		require.NoError(t, err)
 		require.NoError(t, s.Close())

@@ -284,9 +284,9 @@ func openStorage(t *testing.T, st storage, disk vfs.FS) *store.Store {
 		s = store.New(o)
 	} else {
 		o.Durability = *st.durability
-		o.Durability.NoCloseSnapshot = true
-		o.Durability.Snapshots = snapdir.New(disk, snapdir.Options{})
-		o.Durability.Log = wal.Open(disk, wal.Options{})
+		o.NoCloseSnapshot = true
+		o.Snapshots = snapdir.New(disk, snapdir.Options{})
+		o.Log = wal.Open(disk, wal.Options{})
 		s = must(store.OpenBackend(t.Context(), o))
 	}
 	t.Cleanup(func() { require.NoError(t, s.Close()) })

@@ -51,7 +51,7 @@ func TestFileReaders(t *testing.T) {
 	testenv.Sequential(t)
 	ctx, r, dir := t.Context(), newRand(t), t.TempDir()
 	w, o := newWorkload(r), options(t)
-	o.Durability.GrowthPercent = -1 // keep the whole log
+	o.GrowthPercent = -1 // keep the whole log
 	s, err := store.Open(dir, o)
 	require.NoError(t, err)
 	closeAtEnd(t, s)

@@ -122,7 +122,7 @@ func TestTableWritesThroughTheOwner(t *testing.T) {
 	dir := strings.Repeat("d", 110) // too long for the path of a socket
 	sh.inStore(dir, store.Durability{}, func(s *store.Store) { sh.addCustomers(s.Select(2), 3) })
 	db := must(resp.Open(sh.path(dir), store.Options{}, resp.Options{Password: "s3cret"}))
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 
 	sh.requireOutput(3, "table remove "+dir+" customers 1", "needs a password; set RESIDE_AUTH")
 	sh.env = []string{"RESIDE_AUTH=s3cret"}

@@ -74,8 +74,8 @@ func (w *world) openAside(m *machine, o store.Options) <-chan error {
 func (w *world) intrude(m *machine) {
 	rival := &machine{conn: w.cloud.connect()}
 	o := w.options(rival)
-	o.Durability.Backup.TakeOver = w.rng.IntN(2) == 0
-	mayDisplace := o.Durability.Backup.TakeOver
+	o.Backup.TakeOver = w.rng.IntN(2) == 0
+	mayDisplace := o.Backup.TakeOver
 	switch w.rng.IntN(3) {
 	case 0:
 		rival.disk = vfstest.NewMem()
@@ -116,8 +116,8 @@ func (w *world) intrude(m *machine) {
 func (w *world) deploy(m *machine) {
 	next := &machine{disk: vfstest.NewMem(), conn: w.cloud.connect(), takesOver: m.takesOver}
 	o := w.options(next)
-	o.Durability.Backup.TakeOver = m.takesOver
-	o.Durability.LockTimeout = time.Hour
+	o.Backup.TakeOver = m.takesOver
+	o.LockTimeout = time.Hour
 	opened := w.openAside(next, o)
 	for range w.rng.IntN(4) {
 		sleep(time.Duration(w.rng.Int64N(int64(time.Minute))))

@@ -52,12 +52,12 @@ func sleep(d time.Duration) {
 func options(b persist.Bucket) store.Options {
 	o := store.Options{Logger: slog.New(slog.DiscardHandler)}
 	bridge.OptionsOf(&o).Stripes = 4
-	o.Durability.Backup.To = b
+	o.Backup.To = b
 	return o
 }
 
 func withTakeOver(o store.Options) store.Options {
-	o.Durability.Backup.TakeOver = true
+	o.Backup.TakeOver = true
 	return o
 }
 

@@ -209,7 +209,7 @@ func TestTakeOverSparesActiveWriter(t *testing.T) {
 
 		// As in a rolling deployment, the new store waits for the old one to close.
 		o := options(c)
-		o.Durability.LockTimeout = time.Minute
+		o.LockTimeout = time.Minute
 		next := open(t, vfstest.NewMem(), o)
 		require.NoError(t, <-done)
 		require.Equal(t, map[string]string{"a": "199"}, contents(t, next))
@@ -222,7 +222,7 @@ func TestClaimDoesNotReuseDeletedName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		o := options(c)
-		o.Durability.Backup.Retention = time.Second
+		o.Backup.Retention = time.Second
 		s := open(t, vfstest.NewMem(), o)
 		upload(t, s, "a", "1")
 

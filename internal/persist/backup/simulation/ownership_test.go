@@ -134,7 +134,7 @@ func TestStoreThatIsSlowToUploadIsNotDisplaced(t *testing.T) {
 	for name, stall := range map[string]func(*testing.T, *conn) *store.Store{
 		"long interval": func(t *testing.T, conn *conn) *store.Store {
 			o := options(conn)
-			o.Durability.Backup.Interval = time.Hour
+			o.Backup.Interval = time.Hour
 			s := open(t, vfstest.NewMem(), o)
 			sleep(time.Second)
 			set(t, s, "a", "1")
@@ -177,7 +177,7 @@ func TestOutageOfBothStoresIsNoSilence(t *testing.T) {
 		conn := newCloud().connect()
 		s := open(t, vfstest.NewMem(), withTakeOver(options(conn)))
 		o := withTakeOver(options(conn))
-		o.Durability.LockTimeout = 2 * time.Minute
+		o.LockTimeout = 2 * time.Minute
 		time.AfterFunc(2*time.Second, func() { conn.always(ignored) })
 		time.AfterFunc(31*time.Second, func() { conn.always(served) })
 		_, err := openIn(t.Context(), vfstest.NewMem(), o)
@@ -193,7 +193,7 @@ func TestWriterThatReturnsDuringRestoreIsNotDisplaced(t *testing.T) {
 		upload(t, s, "a", "1")
 		conn.always(refused)
 		o := withTakeOver(options(conn.cloud))
-		o.Durability.Progress = func(store.Progress) {
+		o.Progress = func(store.Progress) {
 			conn.always(served)
 			time.Sleep(time.Minute)
 		}

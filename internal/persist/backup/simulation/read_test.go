@@ -227,7 +227,7 @@ func TestVerifyWhileWriterDeletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCloud()
 		o := options(c)
-		o.Durability.Backup.Retention = 2 * time.Second
+		o.Backup.Retention = 2 * time.Second
 		s := open(t, vfstest.NewMem(), o)
 		require.NoError(t, keepWriting(s, 10*time.Second))
 

@@ -159,7 +159,7 @@ func TestRestoreReportsProgress(t *testing.T) {
 		conn.only("open", "snapshots/", slow)
 		o, log := withLog(options(conn))
 		var reports []store.Progress
-		o.Durability.Progress = func(p store.Progress) {
+		o.Progress = func(p store.Progress) {
 			reports = append(reports, p)
 			time.Sleep(4 * time.Second)
 		}
@@ -199,7 +199,7 @@ func TestRestoreHoldsDataOnce(t *testing.T) {
 	// The bucket has no snapshot, so this is early in the second load, from the directory.
 	var early uint64
 	o := options(b)
-	o.Durability.Progress = func(p store.Progress) {
+	o.Progress = func(p store.Progress) {
 		if p.Phase == "snapshot" && early == 0 {
 			early = live()
 		}

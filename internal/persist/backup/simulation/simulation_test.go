@@ -240,10 +240,10 @@ func (w *world) kill(m *machine, after func() *vfstest.Mem) {
 func (w *world) options(m *machine) store.Options {
 	o := options(m.conn)
 	o.Clock = &m.clock
-	o.Durability.Sync = []store.Sync{store.SyncEverySecond, store.SyncAlways, store.SyncNever}[w.rng.IntN(3)]
-	o.Durability.NoMappedTail = w.rng.IntN(4) == 0
-	o.Durability.GrowthBytes = 32 << 10
-	o.Durability.Backup.Retention = retention
+	o.Sync = []store.Sync{store.SyncEverySecond, store.SyncAlways, store.SyncNever}[w.rng.IntN(3)]
+	o.NoMappedTail = w.rng.IntN(4) == 0
+	o.GrowthBytes = 32 << 10
+	o.Backup.Retention = retention
 	return o
 }
 
@@ -256,16 +256,16 @@ func (w *world) start(m *machine) {
 	isEmpty := !hasData(w.t, m.disk)
 	o := w.options(m)
 	m.takesOver = w.rng.IntN(2) == 0
-	o.Durability.Backup.TakeOver = m.takesOver
+	o.Backup.TakeOver = m.takesOver
 	hasBackup := isEmpty || !w.mayHaveGaps || w.rng.IntN(10) > 0
 	if !hasBackup {
-		o.Durability.Backup.To = nil
+		o.Backup.To = nil
 	}
 	before, _ := bucket.Verify(w.t.Context(), w.cloud)
 
 	m.disk.SetLimit(w.diskSize)
 	s, err := openIn(w.t.Context(), m.disk, o)
-	w.note("start %p: empty %v, backup %v, take over %v: %v", m, isEmpty, hasBackup, o.Durability.Backup.TakeOver, err)
+	w.note("start %p: empty %v, backup %v, take over %v: %v", m, isEmpty, hasBackup, o.Backup.TakeOver, err)
 	switch {
 	case errors.Is(err, persist.ErrLocked):
 		require.Equal(w.t, !isEmpty, errors.Is(err, store.ErrBackupConflict))
@@ -288,7 +288,7 @@ func (w *world) start(m *machine) {
 	if isEmpty {
 		require.True(w.t, m.state.includes(w.newest), "restored state %d, want %d", m.state.index, w.newest.index)
 		w.events["restore"]++
-		if !before.Closed && o.Durability.Backup.TakeOver {
+		if !before.Closed && o.Backup.TakeOver {
 			w.events["takeover"]++
 		}
 	}

@@ -136,7 +136,7 @@ func TestPowerFailureCannotTakeBackUpload(t *testing.T) {
 			c := newCloud()
 			disk := vfstest.NewMem()
 			o := options(c)
-			o.Durability.Sync = store.SyncNever
+			o.Sync = store.SyncNever
 			upload(t, open(t, disk, o), "a", "1")
 			require.Equal(t, map[string]string{"a": "1"}, contents(t, open(t, disk.Crash(rng), o)))
 		})
@@ -226,7 +226,7 @@ func TestOutageLeavesNoGapWhileLogFits(t *testing.T) {
 		conn := newCloud().connect()
 		disk := vfstest.NewMem()
 		o := options(conn)
-		o.Durability.GrowthBytes = 64 << 10
+		o.GrowthBytes = 64 << 10
 		s := open(t, disk, o)
 		conn.always(refused)
 		fill(t, s, 1<<20, 4<<10)
@@ -293,7 +293,7 @@ func TestRetainedLog(t *testing.T) {
 				disk := vfstest.NewMem()
 				disk.SetLimit(test.capacity)
 				o := options(conn)
-				o.Durability.GrowthBytes = 8 << 20
+				o.GrowthBytes = 8 << 20
 				s := open(t, disk, o)
 
 				// An outage that has ended does not count.
@@ -372,7 +372,7 @@ func TestDiskFailureContinuesFromSnapshot(t *testing.T) {
 		c := newCloud()
 		faults := vfstest.NewFaults(vfstest.NewMem())
 		o := options(c)
-		o.Durability.Sync = store.SyncAlways
+		o.Sync = store.SyncAlways
 		s := open(t, faults, o)
 		upload(t, s, "a", "1")
 

@@ -56,7 +56,7 @@ func (r *run) replaceOwners() {
 	// Two standbys compete for each takeover.
 	processes := []*process{r.start(), r.start()}
 	client := redis.NewClient(&redis.Options{Dialer: resp.Dialer(r.dir)})
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	defer r.stopWorkers()
 	r.startWorkers(client)
 
@@ -240,7 +240,7 @@ func (r *run) subscribe(client *redis.Client) {
 
 // checkData compares s with the model, and closes it.
 func (r *run) checkData(s *store.Store) {
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	for _, c := range r.counters {
 		n, _, err := types.NewCounter(s, c.key).Get(r.Context())
 		require.NoError(r, err)
