@@ -139,15 +139,14 @@ func DecodeDocument(text []byte, p any) (err error) {
 
 	// Most documents have no unknown member, and need only one pass.
 	isChecked := slices.ContainsFunc(t.Parts, (*typeinfo.Type).ChecksNames)
-	err = jsonv2.Unmarshal(text, p, options, jsonv2.RejectUnknownMembers(isChecked))
-	if err != nil && isChecked {
-		v.SetZero()
-		if err = jsonv2.Unmarshal(text, p, options); err == nil {
-			return checkNames(t, text)
-		}
+	if tryOnePass(text, p, options, isChecked) {
+		return nil
 	}
-	if err != nil {
+	if err := jsonv2.Unmarshal(text, p, options); err != nil {
 		return explainJSON(err)
+	}
+	if isChecked {
+		return checkNames(t, text)
 	}
 	return nil
 }

@@ -10,8 +10,11 @@ import (
 	"iter"
 	"reflect"
 	"sync"
+	"time"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/internal/typeinfo"
 )
 
 // AppendJSON appends the JSON encoding of the value that p points to. It takes a pointer so that methods with a
@@ -26,12 +29,63 @@ func AppendJSON(dst []byte, p any) ([]byte, error) {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
-// DecodeJSON decodes b into the value that p points to. The text of its error quotes no data.
+// DecodeJSON decodes b into the zero value that p points to. The text of its error quotes no data.
 func DecodeJSON(b []byte, p any) error {
+	if tryOnePass(b, p, json.DefaultOptionsV1(), false) {
+		return nil
+	}
 	if err := json.Unmarshal(b, p); err != nil {
 		return explainJSON(err)
 	}
 	return nil
+}
+
+// tryOnePass decodes text into the zero value that p points to without validating it first, as json.Unmarshal does. It
+// accepts less, and no unknown members if isStrict is true. If it reports false, the value is zero and the caller must
+// decode the text itself. It therefore declines a type with unmarshal methods, which must not run twice.
+func tryOnePass(text []byte, p any, options jsonv2.Options, isStrict bool) bool {
+	v := reflect.ValueOf(p).Elem()
+	t := v.Type()
+	callsUserCode := userCodeCache.Get(typeinfo.TypeID(t), func(unsafe.Pointer) bool {
+		return hasUnmarshalMethod(t, map[reflect.Type]bool{})
+	})
+	if callsUserCode {
+		return false
+	}
+	err := jsonv2.Unmarshal(text, p, options, json.ReportErrorsWithLegacySemantics(false),
+		jsonv2.RejectUnknownMembers(isStrict))
+	if err != nil {
+		v.SetZero()
+	}
+	return err == nil
+}
+
+// userCodeCache has the results of hasUnmarshalMethod.
+var userCodeCache typeinfo.Cache[unsafe.Pointer, bool]
+
+// hasUnmarshalMethod reports whether t or a type within it, other than a time or a UUID, has a method that
+// encoding/json decodes with. It skips the types in seen. A typeinfo.Type would hide the parts of some types.
+func hasUnmarshalMethod(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] || t == reflect.TypeFor[time.Time]() || typeinfo.IsUUID(t) {
+		return false
+	}
+	seen[t] = true
+	if typeinfo.JSONReadMethod(t) != "" {
+		return true
+	}
+	switch t.Kind() {
+	case reflect.Map:
+		return hasUnmarshalMethod(t.Key(), seen) || hasUnmarshalMethod(t.Elem(), seen)
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return hasUnmarshalMethod(t.Elem(), seen)
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if hasUnmarshalMethod(field.Type, seen) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // HasUnknownMember reports whether b has a member of an object that decoding it as the type t would skip.

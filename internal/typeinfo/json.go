@@ -36,17 +36,23 @@ func jsonMethods(t *Type) {
 	case hasJSONText(t.Go):
 		t.Write = TextMethod
 	}
-	switch {
-	case Has[json.Unmarshaler](t.Go), Has[jsonv2.UnmarshalerFrom](t.Go):
-		t.Read = JSONMethod
-	case Has[encoding.TextUnmarshaler](t.Go):
-		t.Read = TextMethod
-	}
+	t.Read = JSONReadMethod(t.Go)
 	if t.Write != "" {
 		t.NeedsAddress = !implements[json.Marshaler](t.Go) && !implements[jsonv2.MarshalerTo](t.Go) &&
 			!implements[encoding.TextMarshaler](t.Go) && !implements[encoding.TextAppender](t.Go)
 		t.checkInherited(&jsonMethod)
 	}
+}
+
+// JSONReadMethod returns the method with which encoding/json decodes t, or "".
+func JSONReadMethod(t reflect.Type) Method {
+	switch {
+	case Has[json.Unmarshaler](t), Has[jsonv2.UnmarshalerFrom](t):
+		return JSONMethod
+	case Has[encoding.TextUnmarshaler](t):
+		return TextMethod
+	}
+	return ""
 }
 
 func jsonField(_ reflect.Type, field reflect.StructField, f *Field) usage {
