@@ -38,6 +38,7 @@ type Lease struct {
 	cause    error                   // the reason why the lease has ended, or nil
 	ctx      *leaseContext           // nil until it is needed
 	bound    context.CancelCauseFunc // of the context that bind has returned, or nil
+	unhook   func() bool             // undoes watchStore; nil until that is called
 	released bool
 }
 
@@ -67,7 +68,8 @@ func (l *Lease) context() *leaseContext {
 			cancel(l.cause)
 			l.ctx = &leaseContext{Context: ctx}
 		} else {
-			l.ctx = &leaseContext{ctx, l, cancel, context.AfterFunc(l.lock.eng.Context(), l.validate)}
+			l.ctx = &leaseContext{ctx, l, cancel}
+			l.watchStore()
 		}
 	}
 	return l.ctx
@@ -75,15 +77,23 @@ func (l *Lease) context() *leaseContext {
 
 // bind returns a context that is done when ctx is done or the lease ends. It may be called only once.
 func (l *Lease) bind(ctx context.Context) context.Context {
-	l.context() // ends the lease when the store is closed
 	ctx, cancel := context.WithCancelCause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.bound = cancel
-	if l.cause != nil {
+	if l.endIfInvalid() {
 		cancel(l.cause)
+	} else {
+		l.watchStore()
 	}
 	return &leaseContext{Context: ctx, lease: l}
+}
+
+// watchStore makes the lease end as soon as the store is closed. The caller must hold l.mu.
+func (l *Lease) watchStore() {
+	if l.unhook == nil {
+		l.unhook = context.AfterFunc(l.lock.eng.Context(), l.validate)
+	}
 }
 
 // Token returns the fencing token, which is positive and greater than that of every earlier lease of the lock. Tokens
@@ -242,7 +252,9 @@ func (l *Lease) stop(cause error) {
 	l.cause = cause
 	if l.ctx != nil {
 		l.ctx.cancel(cause)
-		l.ctx.unhook()
+	}
+	if l.unhook != nil {
+		l.unhook()
 	}
 	if l.bound != nil {
 		l.bound(cause)
@@ -258,7 +270,6 @@ type leaseContext struct {
 	context.Context
 	lease  *Lease
 	cancel context.CancelCauseFunc
-	unhook func() bool // stops waiting for the store to close
 }
 
 func (c *leaseContext) Err() error {

@@ -15,7 +15,7 @@ import (
 // as a literal.
 const counterTTL = 24 * time.Hour
 
-// errUnusual means that takeLocally leaves a case to the scripts.
+// errUnusual means that takeLocally or freeLocally leaves a case to the scripts.
 var errUnusual = errors.New("lock: unusual case")
 
 // takeLocally is takeByScript in Go, which is faster. If ok is false, it has not taken the lock and the script must
@@ -49,6 +49,36 @@ func (l *Lock) takeLocally(ctx context.Context, value string, yield bool) (token
 		return 0, false, nil //nolint:nilerr // as above
 	}
 	return token, true, l.eng.FinishFastWrite(ctx, call, &keys[0], m)
+}
+
+// freeLocally is the usual case of freeByScript in Go: the lock has the given value, and no waiters. If ok is false, it
+// has changed nothing and the script must run.
+func (l *Lock) freeLocally(ctx context.Context, value string) (ok bool, err error) {
+	if l.remote || runner.Admit(ctx, l.eng, runner.Writes) != nil {
+		return false, nil //nolint:nilerr // the script reports the error
+	}
+	db := bridge.Target(l.store).DB
+	call := l.eng.StartCall()
+	keys := []engine.Key{engine.StringKey(l.key).In(db), engine.StringKey(l.waiting).In(db)}
+	m, err := runner.Run(ctx, l.eng, runner.Writes, keys, func(tx *engine.Tx) error {
+		holder, err := tx.LookupAs(keys[0], engine.String)
+		if err != nil {
+			return err
+		}
+		waiters, err := tx.Lookup(keys[1])
+		if err != nil {
+			return err
+		}
+		if holder == nil || string(holder.Bytes()) != value || waiters != nil {
+			return errUnusual
+		}
+		_, err = tx.Delete(keys[0])
+		return err
+	})
+	if err != nil {
+		return false, nil //nolint:nilerr // as above
+	}
+	return true, l.eng.FinishFastWrite(ctx, call, &keys[0], m)
 }
 
 // issueToken returns the next token, and stores it in the counter and the floor.

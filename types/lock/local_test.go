@@ -49,3 +49,44 @@ func TestTakeLocallyMatchesScript(t *testing.T) {
 	}
 	require.Greater(t, taken, 500, "expected takeLocally to handle the usual cases")
 }
+
+func TestFreeLocallyMatchesScript(t *testing.T) {
+	ctx := t.Context()
+	set := func(l *Lock, key, value string) {
+		require.NoError(t, types.NewString[string](l.store, key).Set(ctx, value))
+	}
+	for _, c := range []struct {
+		name    string
+		prepare func(l *Lock)
+		isUsual bool
+	}{
+		{"held", func(l *Lock) { set(l, l.key, "v") }, true},
+		{"free", func(*Lock) {}, false},
+		{"held by another", func(l *Lock) { set(l, l.key, "w") }, false},
+		{"with waiters", func(l *Lock) {
+			set(l, l.key, "v")
+			set(l, l.waiting, "1")
+		}, false},
+		{"of another type", func(l *Lock) {
+			_, err := types.NewList[string](l.store, l.key).PushBack(ctx, "v")
+			require.NoError(t, err)
+		}, false},
+	} {
+		var locks [2]*Lock
+		for i := range locks {
+			s := store.New(store.Options{})
+			t.Cleanup(func() { _ = s.Close() })
+			locks[i] = New(s, "k", Options{})
+			c.prepare(locks[i])
+		}
+		native, lua := locks[0], locks[1]
+		want := lua.freeByScript(ctx, "v")
+		ok, got := native.freeLocally(ctx, "v")
+		require.Equal(t, c.isUsual, ok, c.name)
+		if !ok {
+			got = native.freeByScript(ctx, "v")
+		}
+		require.Equal(t, want, got, c.name)
+		require.Equal(t, bridge.Engine(lua.store).Dump(), bridge.Engine(native.store).Dump(), c.name)
+	}
+}

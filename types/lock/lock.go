@@ -257,8 +257,16 @@ func (l *Lock) releaseLocally(ctx context.Context, value string) error {
 	return context.Cause(ctx)
 }
 
-// runRelease runs releaseScript, and repeats it once if its outcome is unknown.
+// runRelease makes one attempt to release the lock.
 func (l *Lock) runRelease(ctx context.Context, value string) error {
+	if ok, err := l.freeLocally(ctx, value); ok {
+		return err
+	}
+	return l.freeByScript(ctx, value)
+}
+
+// freeByScript runs releaseScript, and repeats it once if its outcome is unknown.
+func (l *Lock) freeByScript(ctx context.Context, value string) error {
 	keys := []string{l.key, l.waiting}
 	args := append(make([]any, 0, 2), value)
 	if l.prefix != "" {

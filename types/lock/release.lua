@@ -1,4 +1,4 @@
--- Deletes a lock, and wakes its waiters.
+-- Deletes a lock, and wakes its waiters. Lock.freeLocally must give the same results.
 --
 -- KEYS are the lock and the waiting flag. ARGV is the lease's random value, and the channel if it has a prefix.
 --
