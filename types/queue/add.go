@@ -208,9 +208,7 @@ func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encod
 	case at.Remote != nil && at.Tx != nil:
 		id, err = q.addInRemoteTx(ctx, at, j)
 	case at.Remote == nil && j.metadata == "":
-		err = q.addDirectly(ctx, db, &j)
-	case j.metadata == "" && j.delay == 0:
-		_, err = fastAddScript.runRepeatable(ctx, db, q.keys[:readyKey+1], j.id, j.payload)
+		err = q.addLocally(ctx, db, j)
 	default:
 		id, err = q.addByScript(ctx, db, &j)
 	}
@@ -230,9 +228,13 @@ func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // addByScript adds a job. If its unique ID is in use, it returns the existing job's ID instead.
 func (q *queue) addByScript(ctx context.Context, db store.DB, j *newJob) (existing string, err error) {
-	keys := q.keys[:uniqueKey+1] // each key costs the server time
-	if j.limit != "" {
-		keys = q.keys
+	// Each key costs the server time.
+	keys := q.keys
+	switch {
+	case j.metadata == "":
+		keys = keys[:scheduledKey+1]
+	case j.limit == "":
+		keys = keys[:uniqueKey+1]
 	}
 	duplicate, err := onlyRow(addScript.runRepeatable(ctx, db, keys, j.appendArgs(nil)...))
 	return duplicate.text("existing"), err

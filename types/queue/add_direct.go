@@ -13,30 +13,107 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// This file makes the same changes as add_job.lua, without a script.
+// This file adds jobs without a script, which is several times faster in the process, and causes no conflicts in a remote
+// transaction. appendWrites decides what to write, and the other functions send those writes to the store.
 
-// addDirectly adds a job without metadata to an in-process store. It is several times faster than the script.
-func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
-	now := bridge.Target(db).Engine.WallMillis()
-	record := j.record(now)
-	if j.delay == 0 {
-		return q.pushReady(ctx, db, record)
-	}
-
-	scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
-	_, err := scheduled.Add(ctx, record, float64(now+j.delay))
-	if failed(err) {
-		return err
-	}
-	if rank, _, rankErr := scheduled.Rank(ctx, record); rank == 0 || rankErr != nil {
-		q.wakeWorkers(ctx, db)
-	}
-	return err
+// A write is one of the commands that add a job.
+type write struct {
+	command writeCommand
+	key     string
+	score   int64  // of a member
+	field   string // of a hash
+	value   []byte // the element, the member or the field's value
 }
 
-// pushReady adds the records of jobs that have no metadata and no delay to an in-process store.
-func (q *queue) pushReady(ctx context.Context, db store.DB, records ...[]byte) error {
-	length, err := types.NewList[[]byte](db, q.keys[readyKey]).PushBack(ctx, records...)
+type writeCommand int
+
+const (
+	pushElement writeCommand = iota // RPUSH
+	addMember                       // ZADD
+	lowerScore                      // ZADD LT
+	setField                        // HSET
+)
+
+// appendWrites appends the writes that add a job at the given time, as add_job.lua does. runningEntry is the entry of
+// the job's unique ID if the job must wait for a running one, and otherwise empty.
+func (q *queue) appendWrites(writes []write, j *newJob, now int64, runningEntry string) []write {
+	due := now + j.delay
+	location := due
+	put := write{command: addMember, key: q.keys[scheduledKey], value: j.record(now)}
+	switch {
+	case runningEntry != "":
+		put.score = heldScore
+	case j.delay > 0:
+		put.score = due
+	case j.limit != "":
+		writes = append(writes, write{command: lowerScore, key: q.keys[limitsKey], score: due, value: []byte(j.limit)})
+		put.score, _ = strconv.ParseInt(j.limit, 10, 64) // Limit.encode has formatted it
+		location = put.score
+	default:
+		put.command = pushElement
+		put.key = q.keys[readyKey]
+	}
+	writes = append(writes, put)
+
+	if j.metadata != "" {
+		writes = append(writes, write{command: setField, key: q.keys[metaKey], field: j.id, value: []byte(j.metadata)})
+	}
+	if j.uniqueID == "" {
+		return writes
+	}
+	entry := j.id + " " + strconv.FormatInt(location, 10)
+	if runningEntry != "" {
+		entry = runningEntry + " " + entry
+	}
+	return append(writes, write{command: setField, key: q.keys[uniqueKey], field: j.uniqueID, value: []byte(entry)})
+}
+
+// arguments returns w as a request to a server, and the type of its key.
+func (w *write) arguments() (args [][]byte, keyType string) {
+	var words []string
+	switch score := strconv.FormatInt(w.score, 10); w.command {
+	case pushElement:
+		words, keyType = []string{"RPUSH", w.key}, "list"
+	case addMember:
+		words, keyType = []string{"ZADD", w.key, score}, "zset"
+	case lowerScore:
+		words, keyType = []string{"ZADD", w.key, "LT", score}, "zset"
+	case setField:
+		words, keyType = []string{"HSET", w.key, w.field}, "hash"
+	}
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	return append(args, w.value), keyType
+}
+
+// addLocally adds jobs to an in-process store with one command. So no job may have metadata, and only a single job may
+// have a delay.
+func (q *queue) addLocally(ctx context.Context, db store.DB, jobs ...newJob) error {
+	now := bridge.Target(db).Engine.WallMillis()
+	writes := make([]write, 0, 1)
+	for i := range jobs {
+		writes = q.appendWrites(writes, &jobs[i], now, "")
+	}
+
+	first := &writes[0]
+	if first.command == addMember {
+		scheduled := types.NewZSet[[]byte](db, first.key)
+		_, err := scheduled.Add(ctx, first.value, float64(first.score))
+		if failed(err) {
+			return err
+		}
+		if rank, _, rankErr := scheduled.Rank(ctx, first.value); rank == 0 || rankErr != nil {
+			q.wakeWorkers(ctx, db)
+		}
+		return err
+	}
+
+	records := make([][]byte, len(writes))
+	for i := range writes {
+		records[i] = writes[i].value
+	}
+	length, err := types.NewList[[]byte](db, first.key).PushBack(ctx, records...)
 	if failed(err) {
 		return err
 	}
@@ -78,18 +155,20 @@ func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, job newJo
 		appends.UniqueField = job.uniqueID
 	}
 
-	appends.Commands = func(now int64) [][][]byte { return q.addCommands(&job, now, runningEntry) }
-	for _, c := range appends.Commands(0) {
-		name, key := c[0], c[1]
-		appends.Types[string(key)] = keyTypes[string(name)]
+	for _, w := range q.appendWrites(nil, &job, 0, runningEntry) {
+		_, appends.Types[w.key] = w.arguments()
+	}
+	appends.Commands = func(now int64) (commands [][][]byte) {
+		for _, w := range q.appendWrites(nil, &job, now, runningEntry) {
+			args, _ := w.arguments()
+			commands = append(commands, args)
+		}
+		return commands
 	}
 	entry, err := at.Remote.(command.Appender).Append(ctx, appends)
 	existing, _ = parseUniqueEntry(string(entry))
 	return existing, err
 }
-
-// keyTypes has the type of the key of each command that adds a job.
-var keyTypes = map[string]string{"RPUSH": "list", "ZADD": "zset", "HSET": "hash"}
 
 // parseUniqueEntry returns the ID of the latest job in the entry of a unique ID, and whether that job is running.
 func parseUniqueEntry(entry string) (id string, running bool) {
@@ -99,42 +178,4 @@ func parseUniqueEntry(entry string) (id string, running bool) {
 		return next, false
 	}
 	return holder, strings.HasPrefix(location, "@")
-}
-
-// addCommands returns the commands that add a job at the given time. runningEntry is the entry of its unique ID if it
-// must wait for a running job, and otherwise empty.
-func (q *queue) addCommands(j *newJob, now int64, runningEntry string) [][][]byte {
-	var commands [][][]byte
-	var put [][]byte // lacks the record
-	due := strconv.FormatInt(now+j.delay, 10)
-	entry := j.id + " " + due
-	switch {
-	case runningEntry != "":
-		put = arguments("ZADD", q.keys[scheduledKey], strconv.FormatInt(heldScore, 10))
-		entry = runningEntry + " " + entry
-	case j.delay > 0:
-		put = arguments("ZADD", q.keys[scheduledKey], due)
-	case j.limit != "":
-		commands = append(commands, arguments("ZADD", q.keys[limitsKey], "LT", due, j.limit))
-		put = arguments("ZADD", q.keys[scheduledKey], j.limit)
-		entry = j.id + " " + j.limit
-	default:
-		put = arguments("RPUSH", q.keys[readyKey])
-	}
-	commands = append(commands, append(put, j.record(now)))
-	if j.metadata != "" {
-		commands = append(commands, arguments("HSET", q.keys[metaKey], j.id, j.metadata))
-	}
-	if j.uniqueID != "" {
-		commands = append(commands, arguments("HSET", q.keys[uniqueKey], j.uniqueID, entry))
-	}
-	return commands
-}
-
-func arguments(words ...string) [][]byte {
-	args := make([][]byte, len(words), len(words)+1)
-	for i, word := range words {
-		args[i] = []byte(word)
-	}
-	return args
 }

@@ -70,15 +70,9 @@ func (q *queue) addMany(ctx context.Context, n int, describe func(i int) (JobOpt
 
 // addBatch adds jobs with one call to the store, and returns a row for each duplicate.
 func (q *queue) addBatch(ctx context.Context, jobs []newJob) (duplicates []row, _ error) {
-	at := bridge.Target(q.store)
 	hasOptions := func(j newJob) bool { return j.metadata != "" || j.delay != 0 }
-	if at.Remote == nil && !slices.ContainsFunc(jobs, hasOptions) {
-		now := at.Engine.WallMillis()
-		records := make([][]byte, len(jobs))
-		for i := range jobs {
-			records[i] = jobs[i].record(now)
-		}
-		return nil, q.pushReady(ctx, q.store, records...)
+	if bridge.Target(q.store).Remote == nil && !slices.ContainsFunc(jobs, hasOptions) {
+		return nil, q.addLocally(ctx, q.store, jobs...)
 	}
 
 	var args []any

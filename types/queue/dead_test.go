@@ -67,7 +67,7 @@ func TestJobAddedTwiceHasOneDeadLetter(t *testing.T) {
 		q := New[string](s, "q", Options{MaxAttempts: 1})
 		start(t, q, 1, func(context.Context, Job[string]) error { return errFailed })
 		for _, id := range []string{"ab", "a", "a"} {
-			_, err := fastAddScript.run(t.Context(), s, q.untyped.keys, id, "value")
+			_, err := q.untyped.addByScript(t.Context(), s, &newJob{id: id, payload: []byte("value")})
 			require.NoError(t, err)
 			pass(time.Second)
 		}

@@ -51,7 +51,6 @@ var luaFiles embed.FS
 // Redis's Lua has no modules, so each script lists the files whose functions it uses before its own.
 var (
 	addScript          = load(scriptrun.New, "base", "limit", "add_job", "add")
-	fastAddScript      = load(scriptrun.New, "add_fast")
 	repeatScript       = load(scriptrun.New, "base", "limit", "add_job", "repeat")
 	exchangeScript     = load(scriptrun.New, "base", "record", "read", "write", "limit", "lease", "next_job", "exchange")
 	fastExchangeScript = load(scriptrun.New, "base", "record", "exchange_fast")

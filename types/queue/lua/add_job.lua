@@ -1,4 +1,4 @@
--- This file defines addJob. add_fast.lua and add_direct.go must make the same changes.
+-- This file defines addJob. appendWrites in add_direct.go must make the same changes.
 
 -- addJob adds a job. If another job has the unique ID, it returns that job's ID instead.
 local function addJob(id, value, delay, metadata, uniqueID, rerun, limit)
