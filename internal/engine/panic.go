@@ -12,6 +12,8 @@ import "time"
 // Contain calls f and returns its error. If f panics, Contain logs and counts the panic, and returns an
 // *asynclog.PanicError. task names the work in the log.
 func (e *Engine) Contain(task string, f func() error) (err error) {
+	e.tasks.Add(1)
+	defer e.tasks.Add(-1)
 	defer func() {
 		if v := recover(); v != nil {
 			err = e.Recovered(task, v)

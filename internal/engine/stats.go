@@ -6,14 +6,14 @@ type Stats struct {
 	Expired, Evicted int64 // keys deleted by expiration and by eviction
 	ExpiredFields    int64 // hash fields deleted by expiration
 	Waiting          int64 // callers parked in blocking operations
+	Tasks            int64 // calls of Contain that have not returned
 	LazyFreed        int64 // see Tx.CountLazyFreed
 }
 
 // Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not wait for scripts or
 // user transactions.
 func (e *Engine) Stats() Stats {
-	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load(), ExpiredFields: e.expiredFields.Load()}
-	t.addOptimisticReads(e)
+	t := e.unstripedStats()
 	for _, s := range e.all {
 		s.lock()
 		t.add(&s.stats)
@@ -24,8 +24,7 @@ func (e *Engine) Stats() Stats {
 
 // Stats returns the sum of the counters of all stripes, which the transaction must hold.
 func (tx *Tx) Stats() Stats {
-	t := Stats{Waiting: tx.eng.waiting.Load(), LazyFreed: tx.eng.freed.Load(), ExpiredFields: tx.eng.expiredFields.Load()}
-	t.addOptimisticReads(tx.eng)
+	t := tx.eng.unstripedStats()
 	for _, s := range tx.held {
 		t.add(&s.stats)
 	}
@@ -39,11 +38,19 @@ func (t *Stats) add(s *stats) {
 	t.Evicted += s.evicted
 }
 
-func (t *Stats) addOptimisticReads(e *Engine) {
+// unstripedStats returns the counters that do not belong to a stripe, including those of optimistic reads.
+func (e *Engine) unstripedStats() Stats {
+	t := Stats{
+		Waiting:       e.waiting.Load(),
+		Tasks:         e.tasks.Load(),
+		LazyFreed:     e.freed.Load(),
+		ExpiredFields: e.expiredFields.Load(),
+	}
 	for i := range e.readStats {
 		t.Hits += e.readStats[i].hits().Load()
 		t.Misses += e.readStats[i].misses().Load()
 	}
+	return t
 }
 
 // ResetStats sets the counters to 0. The transaction must hold all stripes.

@@ -7,6 +7,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/bridge"
 )
 
@@ -20,7 +21,6 @@ func labelOf(s *Server) string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
 // the label, which lets the leak check find them. f runs in a new goroutine, so that the caller's own labels are
 // not changed.
 func (s *Server) runLabeled(f func()) {
-	s.started.Store(true)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -44,9 +44,21 @@ func (s *Server) check() {
 	if !eventually(func() bool { return s.store.Stats().Waiting == 0 }) {
 		s.t.Errorf("redistest: %d callers are still blocked on a key after Close", s.store.Stats().Waiting)
 	}
-	if s.started.Load() && !eventually(func() bool { return s.goroutines() == "" }) {
+	if !eventually(s.isIdle) {
 		s.t.Errorf("redistest: goroutines still running after Close:\n%s", s.goroutines())
 	}
+}
+
+// isIdle reports whether all goroutines of the closed fake have ended.
+//
+// A profile takes time for each goroutine of the process, so it is taken only if there may be a leak. Closing has
+// waited for the connections and the event loops, and other goroutines run as tasks of the engine. A task may also
+// belong to a caller of the store, which the profile tells apart. The invariants tag checks these assumptions.
+func (s *Server) isIdle() bool {
+	if bridge.Engine(s.store).Stats().Tasks == 0 && !invariants.Enabled {
+		return true
+	}
+	return s.goroutines() == ""
 }
 
 // eventually polls cond and reports whether it became true within waitTimeout.

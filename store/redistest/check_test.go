@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -45,7 +46,8 @@ func TestLeakedGoroutineIsReported(t *testing.T) {
 		rec, end := &recorder{TB: t}, make(chan struct{})
 		failed := rec.run(func() {
 			s, other := New(rec, Options{}), New(rec, Options{})
-			s.runLabeled(func() { go leftBehind(end) })
+			s.runLabeled(func() { go bridge.Engine(s.store).Contained("test", func() { leftBehind(end) })() })
+			synctest.Wait()
 			require.Empty(t, other.goroutines())
 		})
 		close(end)
@@ -55,6 +57,35 @@ func TestLeakedGoroutineIsReported(t *testing.T) {
 }
 
 func leftBehind(end chan struct{}) { <-end }
+
+// TestCallersTaskIsNoLeak checks that cleanup ignores a task of the store that the fake has not started, such as a
+// queue's worker.
+func TestCallersTaskIsNoLeak(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rec, end := &recorder{TB: t}, make(chan struct{})
+		failed := rec.run(func() {
+			go bridge.Engine(New(rec, Options{}).store).Contained("test", func() { leftBehind(end) })()
+			synctest.Wait()
+		})
+		close(end)
+		require.Empty(t, failed)
+	})
+}
+
+// TestCloseIgnoresOtherGoroutines checks that the work of Close does not grow with the test binary's goroutines.
+func TestCloseIgnoresOtherGoroutines(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("the invariants tag makes Close examine all goroutines")
+	}
+	end := make(chan struct{})
+	defer close(end)
+	for range 5000 {
+		go leftBehind(end)
+	}
+	s := New(t, Options{})
+	dial(t, s).do("SET k v", "+OK\r\n")
+	require.Less(t, testenv.Allocated(s.Close), int64(100<<10))
+}
 
 // TestLeakedWaiterIsReported checks that cleanup reports a waiter that is still parked after the store is closed.
 func TestLeakedWaiterIsReported(t *testing.T) {

@@ -126,7 +126,6 @@ type Server struct {
 	label       string         // pprof label of the fake's goroutines
 	sharedStore bool           // the store belongs to another cluster node, which closes it
 	dialed      atomic.Int64
-	started     atomic.Bool // runLabeled was called, so goroutines may exist
 	closed      atomic.Bool
 	faults      faults
 	log         log
