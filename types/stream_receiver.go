@@ -110,6 +110,9 @@ func (r *receiver) step(ctx context.Context, got *delivery) (err error) {
 	case r.group.retryAfter > 0 && t.Engine.Now() >= r.nextClaim:
 		return r.claim(ctx, got)
 	}
+	if err := r.poll(ctx, got); got.entries != nil || err != nil {
+		return err
+	}
 	return r.wait(ctx, got)
 }
 
@@ -155,6 +158,43 @@ func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bo
 // an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
 // new message, or until there may be a released one.
 func (r *receiver) read(ctx context.Context, after string, got *delivery) error {
+	a := r.readArgs([][]byte{[]byte(after)})
+	a.HasBlock = true
+	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
+		r.take(&all[0], after == ">", got)
+		return nil
+	})
+}
+
+// onlyNew is the list of IDs that selects new messages.
+var onlyNew = [][]byte{{'>'}}
+
+// poll reads a new message from a store in the process, if there is one. A busy consumer thus saves the preparations
+// for waiting, which cost more than the read. On a remote store they cost less than another request.
+func (r *receiver) poll(ctx context.Context, got *delivery) error {
+	t := r.group.stream.tgt
+	if t.Remote != nil {
+		return nil
+	}
+	return command.DoKeys(ctx, t, command.XReadGroup, r.keys, r.readArgs(onlyNew), func(all []command.StreamRead) error {
+		if len(all) > 0 {
+			r.take(&all[0], true, got)
+		}
+		return nil
+	})
+}
+
+// take stores the result of XREADGROUP in got. isNew reports whether the command has asked for a new message.
+func (r *receiver) take(result *command.StreamRead, isNew bool, got *delivery) {
+	got.entries = result.Entries.Detach()
+	got.tries = result.Deliveries
+	if isNew && len(got.entries) == 0 {
+		r.released.Store(true)
+	}
+}
+
+// readArgs returns the arguments of an XREADGROUP for one message that does not block.
+func (r *receiver) readArgs(ids [][]byte) command.XReadGroupArgs {
 	a := command.XReadGroupArgs{
 		Group:         r.claims.Group,
 		Consumer:      r.claims.Consumer,
@@ -162,17 +202,9 @@ func (r *receiver) read(ctx context.Context, after string, got *delivery) error 
 		Redeliver:     true,
 	}
 	a.Keys = r.keys
-	a.IDs = [][]byte{[]byte(after)}
+	a.IDs = ids
 	a.Count = 1
-	a.HasBlock = true
-	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
-		got.entries = all[0].Entries.Detach()
-		got.tries = all[0].Deliveries
-		if after == ">" && len(got.entries) == 0 {
-			r.released.Store(true)
-		}
-		return nil
-	})
+	return a
 }
 
 // wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is r's turn to search
