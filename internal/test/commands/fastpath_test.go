@@ -128,7 +128,7 @@ func compareFastPaths(t *testing.T, observe bool) {
 	}
 	for name := range strings.FieldsSeq(`get set mset incr del lpush rpush lpop rpop hset hget hdel hincrby sadd srem
 		sismember zadd zrem zincrby setbit pfadd xadd xack decr incrby decrby setnx setex psetex getex expire pexpire
-		zscore`) {
+		zscore ltrim`) {
 		require.Greater(t, handled[name], 5, name)
 	}
 }
