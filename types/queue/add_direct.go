@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -91,7 +92,8 @@ func (w *write) arguments() (args [][]byte, keyType string) {
 // have a delay.
 func (q *queue) addLocally(ctx context.Context, db store.DB, jobs ...newJob) error {
 	now := bridge.Target(db).Engine.WallMillis()
-	writes := make([]write, 0, 1)
+	var single [1]write // so that Add does not allocate the list
+	writes := slices.Grow(single[:0], len(jobs))
 	for i := range jobs {
 		writes = q.appendWrites(writes, &jobs[i], now, "")
 	}
