@@ -17,6 +17,7 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/lock"
 	"github.com/residedb/reside/types/queue"
 	"github.com/residedb/reside/types/table"
 )
@@ -118,6 +119,50 @@ func oldSnapshot(ctx context.Context, s *store.Store) (*table.Table[int, account
 	return accounts.At(snapshot), nil
 }
 
+// pushCapped pushes each value, and trims the list to as many elements as there are values.
+func pushCapped(ctx context.Context, l types.List[string], values []string) error {
+	for _, v := range values {
+		if _, err := l.PushBack(ctx, v); err != nil {
+			return err
+		}
+		if err := l.Trim(ctx, -int64(len(values)), -1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passMessages adds the events to a stream, and lets a consumer receive and acknowledge them.
+func passMessages(ctx context.Context, stream types.Stream[event], events []event) error {
+	for _, e := range events {
+		if _, err := stream.Add(ctx, e); err != nil {
+			return err
+		}
+	}
+	left := len(events)
+	for m, err := range stream.Group("group").Retry(time.Minute, 5).Messages(ctx, "consumer") {
+		if err == nil {
+			_, err = m.Ack(ctx)
+		}
+		left--
+		if err != nil || left == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// lockEach acquires and releases a lock for each name.
+func lockEach(ctx context.Context, s *store.Store, names []string) error {
+	for _, name := range names {
+		err := lock.New(s, "lock:"+name, lock.Options{}).Do(ctx, func(context.Context, int64) error { return nil })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // pipeline returns a function that sends 16 copies of a command to srv, and reads the replies.
 func pipeline(ctx context.Context, srv *resp.Server, command string) func() error {
 	words := strings.Fields(command)
@@ -160,6 +205,10 @@ func bulkCalls(ctx context.Context, s *store.Store, srv *resp.Server) ([]bulkCal
 		return nil, err
 	}
 	jobs := queue.New[event](s, "jobs", queue.Options{})
+	messages := types.NewStream[event](s, "messages")
+	if _, err := messages.Group("group").Create(ctx, types.EntryID{}); err != nil {
+		return nil, err
+	}
 
 	return []bulkCall{
 		{"get many", 60_600, func() error { return errorOf(types.GetMany[string](ctx, s, d.names...)) }},
@@ -170,12 +219,15 @@ func bulkCalls(ctx context.Context, s *store.Store, srv *resp.Server) ([]bulkCal
 		{"set union", 65_500, func() error { return errorOf(d.set.Union(ctx, d.other)) }},
 		{"set inter", 42_800, func() error { return errorOf(d.set.Inter(ctx, d.other)) }},
 		{"stream range", 444_000, func() error { return errorOf(d.stream.Range(ctx, types.EntryID{}, types.LastID, 100)) }},
-		{"document get, 3 structs", 69_100, func() error {
+		{"document get, 3 structs", 42_500, func() error {
 			_, _, err := d.document.Get(ctx)
 			return err
 		}},
 		{"document set, 3 structs", 56_100, func() error { return d.document.Set(ctx, d.events[:3]) }},
 		{"queue add many", 691_000, func() error { return errorOf(jobs.AddMany(ctx, d.events, nil)) }},
+		{"list push and trim", 220_000, func() error { return pushCapped(ctx, d.list, d.names) }},
+		{"stream add, read and acknowledge", 2_850_000, func() error { return passMessages(ctx, messages, d.events) }},
+		{"lock and release", 2_880_000, func() error { return lockEach(ctx, s, d.names) }},
 		{"table values of 3,000 in a snapshot", 10_400_000, func() error { return errorOf(old.Values(ctx, old.ByKey())) }},
 		{"table count of 20 in a snapshot", 23_600, func() error { return errorOf(old.Count(ctx, old.ByKey().Below(20))) }},
 		{"16 LRANGE", 336_000, pipeline(ctx, srv, "LRANGE list 0 -1")},
