@@ -180,7 +180,8 @@
 //
 //   - the key is reserved or has a watcher, waiter, tracker or cursor, or a listener wants the write's event for it;
 //   - the key may need a history;
-//   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
+//   - the store is over MaxMemory, or writes are paused or rejected, unless it has a [ReplayContext];
+//   - the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
 //   - the value is shared with a fork, or is a hash with field TTLs;
 //   - it sets or replaces a string that is too long to be packed (see canPack), or creates a sorted set or stream;

@@ -231,7 +231,8 @@ func (c *WriteGuard) Cancel() {
 
 // commitLog passes the effects that Record has buffered to the journal, as one transaction.
 func (s *stripe) commitLog() {
-	s.seq = s.eng.journal.commit(&s.tx.log, 0, false, true)
+	replayed := s.eng.replica.Load() // a replica's own writes never take the fast path
+	s.seq = s.eng.journal.commit(&s.tx.log, 0, replayed, true)
 	s.tx.resetLog()
 }
 
@@ -260,7 +261,11 @@ func (e *Engine) lockFast(
 	}
 
 	// blocksWrites checks again for a closed engine, because Close may have passed this stripe since needsTx.
-	if e.blocksWrites() || !e.withinLimit() {
+	if replay, ok := ctx.(*ReplayContext); ok {
+		if !replay.begin(e) {
+			return s.decline()
+		}
+	} else if e.blocksWrites() || !e.withinLimit() {
 		return s.decline()
 	}
 	logging := e.Logging()

@@ -107,6 +107,20 @@ func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes && !e.frozen) }
 
 func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
 
+// A ReplayContext marks the call of a single-key fast path as a write from the primary. The fast path then runs only on a
+// replica, and ignores MaxMemory. The context must be passed to the fast path itself, not as the parent of another. The
+// caller must have passed AdmitRecord.
+type ReplayContext struct {
+	context.Context
+	// Begin is called with the key's stripe locked, before any change. If it fails, the fast path declines.
+	Begin func() error
+}
+
+// begin reports whether the write may proceed on e. The caller must hold a stripe, so that the role cannot change.
+func (c *ReplayContext) begin(e *Engine) bool {
+	return e.replica.Load() && !e.closed.Load() && c.Begin() == nil
+}
+
 // KeyFilter reports whether a partial replica copies the given key from its primary.
 type KeyFilter func(db int, key []byte) bool
 

@@ -203,3 +203,25 @@ func TestPromotion(t *testing.T) {
 		require.Zero(t, e.Len(0))
 	})
 }
+
+// TestReplayContextWritesOnlyOnReplica checks that a late command of the former primary cannot change a promoted engine.
+func TestReplayContextWritesOnlyOnReplica(t *testing.T) {
+	e := newEngine(t, Options{})
+	put(t, e, "k")
+	k := key("k")
+	var beginErr error
+	ctx := &ReplayContext{Context: t.Context(), Begin: func() error { return beginErr }}
+	sets := func(ctx context.Context) bool {
+		_, ok := e.SetFast(ctx, &k, []byte("new"), 0, 0)
+		return ok
+	}
+	require.False(t, sets(ctx), "a primary must decline")
+
+	change(t, e, func(tx *Tx) error { tx.Demote(); return nil })
+	e.MarkSynced()
+	require.True(t, sets(ctx))
+	require.False(t, sets(t.Context()), "a replica must decline its own writes")
+
+	beginErr = ErrClosed
+	require.False(t, sets(ctx), "the write must be declined if Begin fails")
+}

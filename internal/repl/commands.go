@@ -23,11 +23,11 @@ const maxCommandNames = 512
 // Commands returns the statistics of the commands that the store has applied as a replica.
 func (l *Link) Commands() *CommandCounts { return &l.node.Commands }
 
-// Add counts one call of the named command and the time that it took.
-func (c *CommandCounts) Add(name []byte, spent time.Duration) {
+// Add counts calls of the named command and the time that they took.
+func (c *CommandCounts) Add(name []byte, calls int64, spent time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.total++
+	c.total += calls
 	n := c.byName[string(name)]
 	if n == nil {
 		if len(c.byName) == maxCommandNames {
@@ -39,7 +39,7 @@ func (c *CommandCounts) Add(name []byte, spent time.Duration) {
 		n = new(commandCount)
 		c.byName[string(name)] = n
 	}
-	n.calls++
+	n.calls += calls
 	n.spent += spent
 }
 

@@ -119,7 +119,9 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	case l != nil && replayed && l.applying != nil:
 		// The primary's own bytes are forwarded, so that offsets agree on all nodes. encode comes first, because it
 		// places the barriers at the offset before these commands.
-		_, _, _ = n.encode(&rec) // only to update the version barriers
+		if !n.writer.Portable(rec.Effects) {
+			_, _, _ = n.encode(&rec) // only to update the version barriers
+		}
 		l.forward()
 	case l == nil || !n.config.Writable:
 		// The data has changed outside the primary's stream, so the offset no longer describes it.

@@ -70,6 +70,39 @@ func (r *Reader) findGroup() bool {
 	return r.found > 0
 }
 
+// AppendPlain parses the command at b[at:], appends its arguments to args, and returns the offset after it. The command
+// must be complete, short and in the plain form. Otherwise AppendPlain appends nothing, and next is 0. Unlike a
+// Reader, it verifies all line endings.
+func AppendPlain(args [][]byte, b []byte, at int) (_ [][]byte, next int) {
+	if at+1 >= len(b) || b[at] != '*' {
+		return args, 0
+	}
+	n, at := plainNumber(b, at+1)
+	if n < 1 || n > maxGroupArgs {
+		return args, 0
+	}
+	args = slices.Grow(args, n)
+	grown := args[:len(args)+n]
+	added := grown[len(args):]
+	next = plainBulks(added, b, at, authBulk)
+	if next == 0 || b[at-1] != '\n' {
+		return args, 0
+	}
+
+	for _, arg := range added {
+		at += len("$0\r\n")
+		for size := len(arg); size >= 10; size /= 10 {
+			at++
+		}
+		end := at + len(arg)
+		if b[at-1] != '\n' || b[end] != '\r' || b[end+1] != '\n' {
+			return args, 0
+		}
+		at = end + 2
+	}
+	return grown, next
+}
+
 // plainBulks fills args with the bulk strings at b[at:], and returns the offset after them. It returns 0 unless all
 // of them are complete and at most maxSize bytes long.
 func plainBulks(args [][]byte, b []byte, at, maxSize int) int {

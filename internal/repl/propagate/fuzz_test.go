@@ -25,6 +25,7 @@ func FuzzAppend(f *testing.F) {
 		record(nil).and(effect.Replace, 0, "z", numbers(effect.ZSet, 9, 0), "m", "12345678"),
 		record(nil).and(effect.Replace, 0, "h", numbers(effect.Hash, 0, 1), "f", "v", "12345678", "g", "v", ""),
 		record(nil).and(effect.StringPut, 0, "k", numbers(0, 0), "v").and(effect.Rename, 0, "k", numbers(1), "l"),
+		record(nil).and(effect.HashPut, 0, "h", nil, "f", "v").and(effect.HashDeadline, 0, "h", numbers(9), "f"),
 		record(nil).and(effect.StreamDeliver, 0, "s", numbers(1, 0, 5, 1, 2, 0, 6, 1), "g", "c"),
 	} {
 		for _, v := range []redisver.Version{0, Redis80} {
@@ -39,6 +40,10 @@ func FuzzAppend(f *testing.F) {
 	f.Fuzz(func(t *testing.T, version int, b []byte) {
 		w := Writer{Version: redisver.Version(version)}
 		got, err := w.Append(nil, b)
+		if w.Portable(b) {
+			require.NotErrorIs(t, err, ErrVersion)
+			require.False(t, w.Modules)
+		}
 		if err != nil {
 			require.Empty(t, got)
 			return

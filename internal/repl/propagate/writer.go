@@ -99,6 +99,32 @@ func (w *Writer) AppendShared(dst, effects []byte) (commands []byte, gaps []Gap,
 	return commands, gaps, err
 }
 
+// Portable reports whether effects consists of frequent effects that need neither a module nor a version after Redis60.
+// It is much faster than Append, which must decide for all other effects.
+func (w *Writer) Portable(effects []byte) bool {
+	// The reader would retain a large record.
+	if len(effects) > largeRecord {
+		return false
+	}
+	w.in.Reset(effects)
+	for w.in.More() {
+		ef, ok := w.in.Next()
+		if !ok || !portable(ef.Op) {
+			return false
+		}
+	}
+	return true
+}
+
+func portable(op effect.Op) bool {
+	switch op {
+	case effect.Delete, effect.Deadline, effect.StringPut, effect.StringWrite, effect.ListPush, effect.ListPop,
+		effect.SetAdd, effect.SetRemove, effect.ZSetPut, effect.ZSetRemove, effect.HashPut, effect.HashDelete:
+		return true
+	}
+	return false
+}
+
 func (w *Writer) record() error {
 	for w.in.More() {
 		ef, ok := w.in.Next()

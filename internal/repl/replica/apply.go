@@ -38,6 +38,7 @@ func (c *follower) follow(sess *session) error {
 			c.link.MarkDiverged()
 		}
 	}()
+	defer c.tally.flush()
 
 	for {
 		asks, err := c.step(sess.ctx)
@@ -80,14 +81,7 @@ func (c *follower) acknowledge(s *session) error {
 func (c *follower) step(ctx context.Context) (asks bool, err error) {
 	// The retained bytes are added to the offset, so those of the previous step must be dropped first.
 	c.in.discard()
-
-	// A whole block is read before any of it is applied. A disconnect then cannot leave half a transaction, and no key
-	// is locked while the replica waits for the network.
-	argv, err := c.in.next()
-	multi := isCommand(argv, "multi")
-	for multi && err == nil && !isCommand(argv, "exec") {
-		argv, err = c.in.next()
-	}
+	argv, multi, err := c.read()
 
 	// AdmitRecord may block, so it runs before any key is locked.
 	if err == nil {
@@ -99,7 +93,7 @@ func (c *follower) step(ctx context.Context) (asks bool, err error) {
 
 	// Applying a block reuses the memory of argv, and may select another database. Both are read first.
 	asks = isCommand(argv, "replconf") && isCommand(argv[1:], "getack")
-	c.tally.begin(c.in)
+	c.tally.begin(c.in, argv)
 	db := c.run.DB()
 	c.filters.found = nil
 	err = c.applyBuffered(ctx, argv, multi)
@@ -126,18 +120,60 @@ func (c *follower) step(ctx context.Context) (asks bool, err error) {
 	return asks, err
 }
 
+// read reads one command or, if multi is true, one MULTI/EXEC block. It returns the last command.
+func (c *follower) read() (argv [][]byte, multi bool, err error) {
+	if len(c.in.ahead) == 0 {
+		c.in.parseAhead()
+		c.prefetch()
+	}
+	if len(c.in.ahead) > 0 && !isCommand(c.in.ahead[0].argv, "multi") {
+		return c.in.takeAhead(), false, nil
+	}
+	c.in.ahead = nil
+
+	// A whole block is read before any of it is applied. A disconnect then cannot leave half a transaction, and no key
+	// is locked while the replica waits for the network.
+	argv, err = c.in.next()
+	multi = isCommand(argv, "multi")
+	for multi && err == nil && !isCommand(argv, "exec") {
+		argv, err = c.in.next()
+	}
+	return argv, multi, err
+}
+
+// prefetch loads the keys of the commands that have been parsed ahead into the CPU cache, so that their cache misses
+// overlap. It assumes that a command's first argument is a key in the selected database, which is nearly always true
+// and harmless otherwise.
+func (c *follower) prefetch() {
+	if len(c.in.ahead) < 2 {
+		return
+	}
+	hashes := make([]uint64, 0, engine.MaxPrefetch)
+	for _, command := range c.in.ahead {
+		hashes = append(hashes, engine.HashOf(command.argv[1]))
+	}
+	c.eng.Prefetch(c.run.DB(), hashes)
+}
+
 // applyBuffered applies the buffered commands: a MULTI/EXEC block if multi is true, and otherwise argv.
 func (c *follower) applyBuffered(ctx context.Context, argv [][]byte, multi bool) (err error) {
 	db := c.run.DB()
-	if multi || c.needsTx(argv) {
+	done := false
+	if !multi && c.link.Part.Whole() {
+		done, err = c.run.DoFrequent(ctx, argv)
+	}
+	switch {
+	case done:
+		err = c.commandError(ctx, argv, nil, err)
+	case multi || c.needsTx(argv):
 		err = c.applyTx(ctx, nil)
-	} else {
+	default:
 		err = c.applyOne(ctx, nil, argv)
+	}
 
-		// A command such as PING or SELECT begins no transaction, but its bytes count toward the offset.
-		if err == nil && !c.begun {
-			err = c.beginApply()
-		}
+	// A command such as PING or SELECT begins no transaction, but its bytes count toward the offset.
+	if err == nil && !c.begun {
+		err = c.beginApply()
 	}
 
 	// The failed attempt has changed nothing, so the commands can be applied again.

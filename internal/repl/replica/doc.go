@@ -5,6 +5,9 @@
 //	                │                                                            │ commit
 //	                └──────────────────────── raw bytes ───────────────────▸ repl.Link
 //
+// Commands that have arrived together are parsed together, and their keys are prefetched. Each is still applied on its
+// own, by its fast path if possible.
+//
 // A partial replica asks the primary, on a second connection, for the keys of commands that Reside does not know; see
 // unknown.go. Every replica asks for the parameters of new Bloom filters; see bloom.go.
 //

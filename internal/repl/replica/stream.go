@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // A stream parses a server's output, and retains the raw bytes of the commands. Its buffer grows only with the data
@@ -20,11 +21,22 @@ type stream struct {
 	ends  []int  // end index in spans of each command
 	words [][]byte
 
+	ahead      []parsedCommand              // the unread commands that parseAhead has found
+	group      [wire.MaxGroup]parsedCommand // backs ahead
+	groupWords [][]byte                     // their arguments
+	taken      [][]byte                     // the only retained command, if it came from ahead; it has no spans
+
 	reads int  // number of reads from the connection
 	full  bool // the last read filled the buffer, so more may be waiting
 }
 
 type span struct{ from, to int }
+
+// A parsedCommand is a command that is complete in the buffer of a stream.
+type parsedCommand struct {
+	argv [][]byte
+	end  int // offset in the buffer
+}
 
 // Limits on the server's output.
 const (
@@ -41,6 +53,10 @@ func (s *stream) fill() error {
 		buf := s.buf[:0]
 		if size := max(2*len(kept), readBytes); cap(buf) < size || cap(buf) > 4*size {
 			buf = make([]byte, 0, size)
+
+			// Stale arguments would keep the old buffer alive.
+			s.groupWords = nil
+			clear(s.group[:])
 		}
 		s.buf = append(buf, kept...) //nolint:gocritic // it moves to the front
 		s.at -= s.start
@@ -73,6 +89,7 @@ func (s *stream) Read(b []byte) (int, error) {
 // discard releases the commands and bytes that have been consumed.
 func (s *stream) discard() {
 	s.start = s.at
+	s.taken = nil
 	if cap(s.spans) > maxLineLen {
 		s.spans = nil
 		s.ends = nil
@@ -136,6 +153,32 @@ func (s *stream) number(mark byte) (int, error) {
 	return int(n), nil
 }
 
+// parseAhead sets s.ahead, which must be empty, to the next commands that are complete in the buffer. It neither reads
+// nor consumes anything. It stops at a command without arguments, such as MULTI, and at any that is long or unusual.
+func (s *stream) parseAhead() {
+	s.ahead = s.group[:0]
+	s.groupWords = s.groupWords[:0]
+	for at := s.at; len(s.ahead) < len(s.group); {
+		first := len(s.groupWords)
+		s.groupWords, at = wire.AppendPlain(s.groupWords, s.buf, at)
+		end := len(s.groupWords)
+		if end-first < 2 {
+			return
+		}
+		s.ahead = append(s.ahead, parsedCommand{s.groupWords[first:end:end], at})
+	}
+}
+
+// takeAhead consumes the first command of s.ahead, and returns its arguments. No other command may be retained with
+// it.
+func (s *stream) takeAhead() [][]byte {
+	s.taken = s.ahead[0].argv
+	s.at = s.ahead[0].end
+	s.ahead = s.ahead[1:]
+	s.ends = append(s.ends, 0)
+	return s.taken
+}
+
 // next reads the next command and returns its arguments, which are valid until the next call. An empty line yields
 // no arguments.
 func (s *stream) next() ([][]byte, error) {
@@ -177,6 +220,9 @@ func (s *stream) word() error {
 
 // command returns the arguments of the i'th retained command. They are valid until the next call.
 func (s *stream) command(i int) [][]byte {
+	if s.taken != nil {
+		return s.taken
+	}
 	first := 0
 	kept := s.bytes()
 	if i > 0 {

@@ -46,6 +46,9 @@ func FuzzStream(f *testing.F) {
 		encodeCommands("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
 		[]byte("*1\r\n$-2\r\n"), []byte("*1\r\n$9223372036854775807\r\nx"),
 		encodeCommands("MULTI;RPUSH b x;UNKNOWN b a;EXEC"),
+		encodeCommands("SET a 1;SET b 2;MULTI x;SET a 2;EXEC;SET a;SET b 3"),
+		[]byte("\n*2\r\n$3\r\nDEL\r\n$1\r\nabc"), []byte("\n*2\r\n$3\r\nDEL\r\n$1\r\na\rc"),
+		[]byte("\n*2\r\n$3\r\nDEL\r\n$1\rxa\r\n"), []byte("\n*2\rx$3\r\nDEL\r\n$1\r\na\r\n"),
 	} {
 		f.Add(seed, false)
 		f.Add(seed, true)
@@ -55,15 +58,23 @@ func FuzzStream(f *testing.F) {
 		if some {
 			part = repl.Part{Databases: []int{0}, Patterns: []string{"a"}}
 		}
-		c, done := newTestFollower(t.Context(), t, part, iotest.OneByteReader(bytes.NewReader(text))), 0
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // stops endless scripts
 		defer cancel()
-		for _, err := c.step(ctx); err == nil; _, err = c.step(ctx) {
-			require.True(t, bytes.HasPrefix(text[done:], c.in.bytes()))
-			done += len(c.in.bytes())
+		follow := func(from io.Reader) (done int) {
+			c := newTestFollower(t.Context(), t, part, from)
+			for _, err := c.step(ctx); err == nil; _, err = c.step(ctx) {
+				require.True(t, bytes.HasPrefix(text[done:], c.in.bytes()))
+				done += len(c.in.bytes())
+			}
+			require.EqualValues(t, done, c.link.ReplInfo().Offset)
+			require.LessOrEqual(t, cap(c.in.buf), max(2*len(text), readBytes))
+			return done
 		}
-		require.EqualValues(t, done, c.link.ReplInfo().Offset)
-		require.LessOrEqual(t, cap(c.in.buf), max(2*len(text), readBytes))
+		byByte := follow(iotest.OneByteReader(bytes.NewReader(text)))
+		atOnce := follow(bytes.NewReader(text))
+		if ctx.Err() == nil {
+			require.Equal(t, byByte, atOnce, "parsing ahead must accept the same commands")
+		}
 	})
 }
 
