@@ -204,17 +204,19 @@ func (e *Effect) decode(b []byte, begun bool) (at int) {
 // uvarint decodes the varint at b[at:] and returns it with the offset that follows it, or with -1 if the input is
 // malformed.
 func uvarint(b []byte, at int) (v uint64, next int) {
-	if uint(at) < uint(len(b)) && b[at] < 0x80 {
-		return uint64(b[at]), at + 1
+	// Unlike a call of binary.Uvarint, this loop is small enough to be inlined.
+	for shift := 0; uint(at) < uint(len(b)); shift += 7 {
+		c := b[at]
+		at++
+		if shift == 63 && c > 1 {
+			break // overflow
+		}
+		v |= uint64(c&0x7f) << (shift & 63)
+		if c < 0x80 {
+			return v, at
+		}
 	}
-	if at < 0 {
-		return 0, -1
-	}
-	v, size := binary.Uvarint(b[at:])
-	if size <= 0 {
-		return 0, -1
-	}
-	return v, at + size
+	return 0, -1
 }
 
 // count decodes the item count at b[at:] and returns it with the offset that follows it. Each item takes at least

@@ -129,6 +129,12 @@ var names = map[Op]string{
 	BloomCreate: "BloomCreate", BloomAdd: "BloomAdd", BloomWrite: "BloomWrite",
 }
 
+// SingleKey reports whether an effect with this operation reads and changes only its own key. That holds for the
+// operations of every data type, and recovery relies on it to replay different keys in parallel.
+func (op Op) SingleKey() bool {
+	return op >= StringPut || op == Delete || op == Deadline || op == Replace
+}
+
 // String returns the name of the operation.
 func (op Op) String() string {
 	if s, ok := names[op]; ok {

@@ -89,7 +89,7 @@
 // random command picked, and final values instead of increments. If no existing effect describes the change, add one:
 //
 //  1. Declare it in internal/effect/op.go, with a number that no effect has ever had, a name, and a description of its
-//     operands.
+//     operands. If it uses another key than its own, update Op.SingleKey and movesKeys.
 //  2. Add it to the operations in the type's file, with its operand counts and how it is applied. Add its keyspace
 //     event to defaultEvents.
 //  3. Translate it to Redis commands for replicas, in the type's file in internal/repl/propagate.
@@ -235,7 +235,8 @@
 // changes an unread entry first saves its preimage.
 //
 // A [Recovery] loads those chunks and then replays the later records. All keys of a chunk are in one stripe, whose
-// table stays in the CPU cache, so chunks load several times as fast as records replay.
+// table stays in the CPU cache, so chunks load several times as fast as records replay. The effects of a long log are
+// divided by stripe among all processors, which prefetch their keys (recovery_parallel.go).
 //
 // # Histories
 //

@@ -42,7 +42,7 @@ func (t *expiryTimer) init(e *Engine) {
 func (t *expiryTimer) arm(at int64) {
 	// Most keys expire after the time for which the timer is armed, so their writers need not share the mutex. The
 	// run at that time finds their keys, and arms the timer for them.
-	if at >= t.at.Load() || t.eng.replica.Load() {
+	if at >= t.at.Load() || t.eng.replica.Load() || t.off.Load() {
 		return
 	}
 	t.mu.Lock()

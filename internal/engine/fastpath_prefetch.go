@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/residedb/reside/internal/ds/slab"
+import (
+	"github.com/residedb/reside/internal/base/prefetch"
+	"github.com/residedb/reside/internal/ds/slab"
+)
 
 // MaxPrefetch is the number of keys that Prefetch handles, which is about the number of cache misses that a
 // processor can have outstanding.
@@ -93,5 +96,28 @@ func (e *Engine) PrefetchIndex(db int, hash uint64) {
 	}
 	if _, _, v := e.beginRead(db, hash); v != nil {
 		v.words.Prefetch(hash)
+	}
+}
+
+// prefetchSlots is like PrefetchIndex for the holder of the key's stripe, whose changes are not in the view yet.
+func (e *Engine) prefetchSlots(db int, hash uint64) {
+	if sp := e.stripe(hash).space(db); sp != nil {
+		sp.keys.words.Prefetch(hash)
+	}
+}
+
+// prefetchEntry starts loading the entry of a key into the CPU cache. It reads the slots that prefetchSlots loads. The
+// caller must hold the key's stripe.
+func (e *Engine) prefetchEntry(db int, hash uint64) {
+	sp := e.stripe(hash).space(db)
+	if sp == nil {
+		return
+	}
+	const size = 128 // covers a typical key and value
+	switch r := sp.keys.words.FirstRef(hash); {
+	case r >= objectRef:
+		prefetch.Range(sp.keys.objects[r-objectRef], size)
+	case r != 0:
+		prefetch.Range(sp.keys.heap.Start(r), size)
 	}
 }

@@ -57,6 +57,9 @@ func (e *Engine) addMemory(d int64) {
 
 // charge accounts for a change in the size of the stripe's entries by d bytes.
 func (s *stripe) charge(d int64) {
+	if s.defersCharges {
+		return
+	}
 	if t := s.reserved; t != nil && t.editor != nil {
 		d = t.editor.memory.add(d)
 		if t.editor.memory.credit() > 0 {

@@ -13,7 +13,7 @@ import (
 //	r := e.Recover()
 //	r.Load(chunk) ...        the chunks of a snapshot, from several goroutines
 //	e.SetPosition(p)         the position of the snapshot
-//	r.Replay(record) ...     the later records, from one goroutine
+//	r.ReplayLog(read)        the later records
 //	err := r.End(func(tx *Tx) { ... })
 //
 // After an error the engine's contents are undefined, and it must be discarded.
@@ -119,22 +119,27 @@ func (e *Engine) SetPosition(p int64) {
 	tx.setPosition(p)
 }
 
-// compactEvery is the number of replayed records after which their small collections are packed, and the stripes compacted.
-const compactEvery = 256
-
 // replay is the state that a recovery carries from one record to the next.
 type replay struct {
-	tx       *Tx // holds all stripes once replay has begun
+	replayer // its transaction holds all stripes once replay has begun
 	in       effect.Reader
-	batches  batches
-	records  int
 	replInfo effect.ReplInfo
+	renamed  int64 // the last record that has replication IDs
+
+	workers   []*worker // nil unless ReplayLog is running, and the log is long
+	batchLen  int       // see replayPlan
+	collected int       // the sum of the workers' fields of this name
 }
+
+// recordError returns the error for the record seq, which could not be applied because of err.
+func recordError(seq int64, err error) error { return fmt.Errorf("record %d: %w", seq, err) }
 
 // Replay applies the log record rec, whose sequence number must be one more than that of the last transaction. It
 // does not retain rec. All calls to Load must come first. It returns ErrMalformed if the record is invalid or out
 // of order.
-func (r *Recovery) Replay(rec Record) error {
+func (r *Recovery) Replay(rec Record) error { return r.replayRecord(&rec) }
+
+func (r *Recovery) replayRecord(rec *Record) error {
 	if r.tx == nil {
 		// A record must not be applied to a value that is only partly loaded.
 		if err := r.checkComplete(); err != nil {
@@ -142,57 +147,155 @@ func (r *Recovery) Replay(rec Record) error {
 		}
 		r.lockAll()
 	}
-	if err := r.run(rec); err != nil {
-		return fmt.Errorf("record %d: %w", rec.Seq, err)
+	err := r.run(rec)
+	if err == nil {
+		return nil
 	}
-	return nil
+
+	// A worker may have failed, or may yet fail, at an earlier effect.
+	if earlier := r.completeBatches(); earlier != nil {
+		return earlier
+	}
+	return recordError(rec.Seq, err)
 }
 
-func (r *Recovery) run(rec Record) error {
+func (r *Recovery) run(rec *Record) error {
 	journal := &r.eng.journal
-	tx := r.tx
 
 	// Effects such as a list push are not idempotent, so a repeated or missing record would corrupt the data.
 	if rec.Seq != journal.seq+1 {
 		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", journal.seq, ErrMalformed)
 	}
 
-	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
 	endsWithReplInfo := false
-	changes := tx.changes
-	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
-		if !r.batches.collect(tx, ef) {
-			if err := tx.Apply(ef); err != nil {
-				return err
-			}
+	for index := 0; r.in.More(); index++ {
+		ef, ok := r.in.Next()
+		if !ok {
+			return r.in.Err()
 		}
 		endsWithReplInfo = r.replInfo.Update(ef)
+		if endsWithReplInfo && len(ef.Blobs) == 2 {
+			r.renamed = rec.Seq
+		}
+
+		var err error
+		switch {
+		case r.workers == nil:
+			err = r.apply(rec.Seq, rec.Clock, HashOf(ef.Key), ef)
+		case endsWithReplInfo && !r.in.More():
+			// This ends every record of a replicated store and changes no data, so it is not a barrier.
+			err = r.eng.checkDB(int64(ef.DB))
+		default:
+			err = r.dispatch(rec, index, ef)
+		}
+		if err != nil {
+			return err
+		}
 	}
 
 	// A record without an offset leaves the data ahead of the last known one. Resuming replication from there could
 	// apply commands twice.
-	if !endsWithReplInfo {
+	if endsWithReplInfo {
+		r.recordOffset(rec.Seq, r.replInfo.Offset)
+		r.queueOffset(rec.Seq, r.replInfo.Offset)
+	} else {
 		r.replInfo.Outdated = true
-	} else if tx.changes != changes {
-		r.replInfo.Wrote = r.replInfo.Offset
+	}
+	journal.seq++
+	return nil
+}
+
+// compactEvery is the number of replayed effects after which their small collections are packed, and the stripes
+// compacted.
+const compactEvery = 256
+
+// A replayer applies the effects of log records to the stripes that its transaction holds.
+type replayer struct {
+	tx      *Tx
+	batches batches
+	effects int
+	changed int64 // the last record that has changed data
+
+	// wrote describes the last record that has changed data and has a replication offset.
+	wrote struct{ seq, offset int64 }
+}
+
+// apply applies ef, whose key has the given hash. seq and clock are those of its record.
+func (p *replayer) apply(seq, clock int64, hash uint64, ef *effect.Effect) error {
+	tx := p.tx
+	tx.SetNow(clock)
+
+	// While changes are collected, the key may hold a sorted set that has some.
+	k := Key{B: ef.Key, Hash: hash, DB: ef.DB}
+	if len(p.batches.byKey) == 0 && tx.replayShortString(&k, ef) {
+		p.changed = seq
+	} else if err := p.runMutator(seq, &k, ef); err != nil {
+		return err
 	}
 
-	// Next reports a corrupt effect in the same way as the end of the record.
-	if err := r.in.Err(); err != nil {
-		return err
+	p.effects++
+	if p.effects%compactEvery == 0 {
+		tx.packAll()
+	}
+	return nil
+}
+
+// runMutator is the general case of apply.
+func (p *replayer) runMutator(seq int64, k *Key, ef *effect.Effect) error {
+	tx := p.tx
+	if !p.batches.collect(tx, ef) {
+		if err := tx.applyTo(*k, ef); err != nil {
+			return err
+		}
+	}
+	if tx.changes != 0 {
+		p.changed = seq
 	}
 
 	// One transaction spans all records, so these steps stand in for its commit. The libraries must be published
 	// before reset discards them.
-	journal.seq++
 	tx.commitLibraries()
 	tx.reset()
 	tx.ResetArena()
-	r.records++
-	if r.records%compactEvery == 0 {
-		tx.packAll()
-		tx.compact()
-	}
 	return nil
+}
+
+// replayShortString is the fast path of a recovery for the most frequent effect, and reports whether it has applied
+// ef. It omits the steps of a mutator that concern other callers, since there are none.
+func (tx *Tx) replayShortString(k *Key, ef *effect.Effect) bool {
+	if ef.Op != effect.StringPut || len(ef.Ints) != 2 || len(ef.Blobs) != 1 || ef.DB >= tx.eng.Databases() {
+		return false
+	}
+	deadline := ef.Ints[0]
+	value := ef.Blobs[0]
+	if deadline < 0 || ef.Ints[1] != int64(formAuto) || !tx.eng.canPack(k.B, len(value)) {
+		return false
+	}
+
+	s := tx.eng.stripe(k.Hash)
+	var old *Entry
+	if sp := s.space(k.DB); sp != nil {
+		old = sp.keys.get(k)
+	}
+	if old != nil {
+		tx.recordAccess(s, old)
+	}
+	e := s.pack(*k, old, packedSpec{k.B, len(value), deadline, String, formAuto, tx.accessOf(*k, old)}, value)
+	tx.recordModification(e)
+	return true
+}
+
+// recordOffset records the replication offset of the record seq, after its effects have been applied.
+func (p *replayer) recordOffset(seq, offset int64) {
+	if p.changed == seq {
+		p.wrote.seq = seq
+		p.wrote.offset = offset
+	}
+}
+
+// settle completes the work that apply has deferred, so that another transaction can use the stripes.
+func (p *replayer) settle() {
+	p.batches.applyAll()
+	p.tx.packAll()
 }

@@ -33,7 +33,10 @@ func (e *Engine) Apply(rec Record) error {
 }
 
 // Apply runs the mutator that ef describes.
-func (tx *Tx) Apply(ef *effect.Effect) error {
+func (tx *Tx) Apply(ef *effect.Effect) error { return tx.applyTo(KeyOf(ef.Key).In(ef.DB), ef) }
+
+// applyTo is like Apply for a caller that has k, the key of ef.
+func (tx *Tx) applyTo(k Key, ef *effect.Effect) error {
 	if err := tx.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
 	}
@@ -50,7 +53,7 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 	if err := tx.RequireFeatureLevel(ef.Level()); err != nil {
 		return err
 	}
-	return op.run(tx, KeyOf(ef.Key).In(ef.DB), ef)
+	return op.run(tx, k, ef)
 }
 
 // anyKind is the pseudo-type of the keyspace itself. Its operations apply to keys of any kind.

@@ -33,10 +33,9 @@ type zsetBatch struct {
 }
 
 // collect reports whether it has added ef to a batch. Otherwise the caller must apply ef, and collect has applied the
-// batches that ef may depend on. tx must hold all stripes.
+// batches that ef may depend on. tx must hold the stripes of ef and of the batches.
 func (b *batches) collect(tx *Tx, ef *effect.Effect) bool {
-	affectsOtherKeys := ef.Op == effect.Rename || ef.Op == effect.FlushDB || ef.Op == effect.SwapDB
-	if affectsOtherKeys || b.bytes >= maxBatchedBytes {
+	if movesKeys(ef.Op) || b.bytes >= maxBatchedBytes {
 		b.applyAll()
 	}
 
@@ -58,6 +57,11 @@ func (b *batches) collect(tx *Tx, ef *effect.Effect) bool {
 	b.bytes += pending.Bytes()
 	tx.changes++
 	return true
+}
+
+// movesKeys reports whether op may move or delete keys other than that of its effect.
+func movesKeys(op effect.Op) bool {
+	return op == effect.Rename || op == effect.FlushDB || op == effect.SwapDB
 }
 
 // addsZeroScores reports whether ef is a valid effect.ZSetPut whose scores are all +0.

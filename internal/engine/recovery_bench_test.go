@@ -70,25 +70,29 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-// BenchmarkReplay replays a million records of SET.
+// BenchmarkReplay replays a million records of SET, one at a time and as a log. Use -cpu 1,2,4 to see the
+// total work and how it scales.
 func BenchmarkReplay(b *testing.B) {
 	records, value := make([]Record, benchKeys), make([]byte, 64)
 	for i := range records {
 		k := key("key:%012d", i)
 		records[i] = Record{Seq: int64(i + 1), Clock: 1, Effects: effect.Append(nil, false, effect.StringPut, 0, k.B, []int64{0, 0}, [][]byte{value})}
 	}
-	b.ReportAllocs()
-	for b.Loop() {
-		n := New(Options{})
-		r := n.Recover()
-		for i := range records {
-			if err := r.Replay(records[i]); err != nil {
-				b.Fatal(err)
+	read := readerOf(records)
+	run := func(name string, replay func(*Recovery) error) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				n := New(Options{})
+				r := n.Recover()
+				require.NoError(b, replay(r))
+				require.NoError(b, r.End(nil))
+				n.Close()
 			}
-		}
-		require.NoError(b, r.End(nil))
-		n.Close()
+		})
 	}
+	run("sequential", func(r *Recovery) error { return read(r.Replay) })
+	run("log", func(r *Recovery) error { return r.ReplayLog(read) })
 }
 
 // BenchmarkDigest digests a million strings.

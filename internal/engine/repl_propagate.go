@@ -132,7 +132,13 @@ func (tx *Tx) Replaced() {
 }
 
 // ReplInfo returns the last replication ID and offset in the recovered data. The ID is empty if there was none.
-func (r *Recovery) ReplInfo() effect.ReplInfo { return r.replInfo }
+func (r *Recovery) ReplInfo() effect.ReplInfo {
+	info := r.replInfo
+	if r.wrote.seq >= r.renamed {
+		info.Wrote = r.wrote.offset
+	}
+	return info
+}
 
 // applyReplInfo does nothing. It is the handler for effect.SetReplInfo, which changes no data: it holds a replication
 // ID and offset that only recovery reads.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/residedb/reside/internal/effect"
 )
@@ -107,9 +106,9 @@ func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes && !e.frozen) }
 
 func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
 
-// A ReplayContext marks the call of a single-key fast path as a write from the primary. The fast path then runs only on a
-// replica, and ignores MaxMemory. The context must be passed to the fast path itself, not as the parent of another. The
-// caller must have passed AdmitRecord.
+// A ReplayContext marks the call of a single-key fast path as a write from the primary. The fast path then runs only
+// on a replica, and ignores MaxMemory. The context must be passed to the fast path itself, not as the parent of
+// another. The caller must have passed AdmitRecord.
 type ReplayContext struct {
 	context.Context
 	// Begin is called with the key's stripe locked, before any change. If it fails, the fast path declines.
@@ -177,7 +176,7 @@ func (a *Applier) ApplyCtx(ctx context.Context, rec Record) error {
 }
 
 func (a *Applier) apply(ctx context.Context, rec Record) error {
-	tx, err := a.eng.BeginCtx(ctx, Plan{Keys: []Key{a.firstKey(rec)}, Undo: true})
+	tx, err := a.eng.BeginCtx(ctx, Plan{Keys: []Key{a.firstKey(rec.Effects)}, Undo: true})
 	if err != nil {
 		return err
 	}
@@ -199,7 +198,7 @@ func (a *Applier) apply(ctx context.Context, rec Record) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("record %d: %w", rec.Seq, err)
+		return recordError(rec.Seq, err)
 	}
 	return nil
 }
@@ -220,11 +219,21 @@ func endApply(tx *Tx, rec Record, err error) {
 	tx.Commit()
 }
 
-// firstKey returns the key of the first effect in rec, or the empty key if there is none.
-func (a *Applier) firstKey(rec Record) Key {
-	a.in.Reset(rec.Effects)
+// Prefetch warms the CPU cache for the first MaxPrefetch of the next n records, whose effects the callback returns.
+func (a *Applier) Prefetch(n int, effects func(i int) []byte) {
+	var keys [MaxPrefetch]Key
+	n = min(n, len(keys))
+	for i := range n {
+		keys[i] = a.firstKey(effects(i))
+	}
+	a.eng.prefetchKeys(keys[:n])
+}
+
+// firstKey returns the key of the first of the encoded effects, or the empty key if there is none.
+func (a *Applier) firstKey(effects []byte) Key {
+	a.in.Reset(effects)
 	if ef, ok := a.in.Next(); ok {
-		return KeyOf(ef.Key)
+		return KeyOf(ef.Key).In(ef.DB)
 	}
 	return KeyOf(nil)
 }

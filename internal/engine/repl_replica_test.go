@@ -204,7 +204,8 @@ func TestPromotion(t *testing.T) {
 	})
 }
 
-// TestReplayContextWritesOnlyOnReplica checks that a late command of the former primary cannot change a promoted engine.
+// TestReplayContextWritesOnlyOnReplica checks that a late command of the former primary cannot change a promoted
+// engine.
 func TestReplayContextWritesOnlyOnReplica(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "k")

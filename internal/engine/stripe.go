@@ -27,8 +27,9 @@ type stripe struct {
 	reserved *reservations // nil while no key is reserved or waited for
 	index    int32
 
-	sawProtected bool // the last batch of eviction found a protected key
-	recording    bool // some keys may need a history; see history.go
+	sawProtected  bool // the last batch of eviction found a protected key
+	recording     bool // some keys may need a history; see history.go
+	defersCharges bool // see worker.deferCharges
 
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand

@@ -70,9 +70,9 @@ func (r *Reader) findGroup() bool {
 	return r.found > 0
 }
 
-// AppendPlain parses the command at b[at:], appends its arguments to args, and returns the offset after it. The command
-// must be complete, short and in the plain form. Otherwise AppendPlain appends nothing, and next is 0. Unlike a
-// Reader, it verifies all line endings.
+// AppendPlain parses the command at b[at:], appends its arguments to args, and returns the offset after it. The
+// command must be complete, short and in the plain form. Otherwise AppendPlain appends nothing, and next is 0. Unlike
+// a Reader, it verifies all line endings.
 func AppendPlain(args [][]byte, b []byte, at int) (_ [][]byte, next int) {
 	if at+1 >= len(b) || b[at] != '*' {
 		return args, 0

@@ -176,14 +176,15 @@ func LoadBackup(
 		e.SetPosition(base.Position)
 		return nil
 	})
-	apply := func(rec persist.Record) error {
-		from.Position = rec.Position
-		from.Clock = rec.Clock
-		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
+	read := func(apply func(persist.Record) error) error {
+		return plan.Replay(ctx, apply, func() {
+			report(Progress{"log", from.Position - base.Position, plan.Last.Position - base.Position})
+		})
 	}
 	if err == nil {
-		err = plan.Replay(ctx, apply, func() {
-			report(Progress{"log", from.Position - base.Position, plan.Last.Position - base.Position})
+		err = replayLog(r, read, func(rec persist.Record) {
+			from.Position = rec.Position
+			from.Clock = rec.Clock
 		})
 	}
 	endErr := r.End(nil)

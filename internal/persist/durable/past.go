@@ -55,9 +55,11 @@ func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in pers
 	}
 
 	clock := about.Clock
-	found, err := records(about.History, about.Position, func(rec persist.Record) error {
-		clock = rec.Clock
-		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
-	})
+	var found persist.Recovery
+	read := func(apply func(persist.Record) error) (err error) {
+		found, err = records(about.History, about.Position, apply)
+		return err
+	}
+	err = replayLog(r, read, func(rec persist.Record) { clock = rec.Clock })
 	return Origin{cmp.Or(about.History, found.History), found.Position, clock}, err
 }

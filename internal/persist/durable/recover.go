@@ -228,7 +228,11 @@ const (
 // replay applies the log records after the given position, and returns the last position reached.
 func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {
 	var n int64
-	m.found.Log, err = m.log.Replay(ctx, m.History(), after, func(rec persist.Record) error {
+	read := func(apply func(persist.Record) error) (err error) {
+		m.found.Log, err = m.log.Replay(ctx, m.History(), after, apply)
+		return err
+	}
+	err = replayLog(r, read, func(rec persist.Record) {
 		n++
 		if n == 1 {
 			m.firstReplayed = rec.Clock
@@ -237,7 +241,6 @@ func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, p
 		if n%progressInterval == 0 {
 			progress(Progress{"log", n, 0})
 		}
-		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 	})
 
 	// The process died during a switch of histories, after the snapshot and before the log restarted. The log
@@ -255,6 +258,17 @@ func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, p
 		m.setHistory(m.found.Log.History)
 	}
 	return max(after, m.found.Log.Position), nil
+}
+
+// replayLog applies the records that read passes to its argument; see [engine.Recovery.ReplayLog]. It first calls
+// observe for each.
+func replayLog(r *engine.Recovery, read func(func(persist.Record) error) error, observe func(persist.Record)) error {
+	return r.ReplayLog(func(replay func(engine.Record) error) error {
+		return read(func(rec persist.Record) error {
+			observe(rec)
+			return replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
+		})
+	})
 }
 
 // allProcessors returns the number of goroutines to use for foreground work.

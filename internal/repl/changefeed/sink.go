@@ -292,7 +292,10 @@ func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 		return err
 	}
 
-	for _, r := range records {
+	for i, r := range records {
+		if i%engine.MaxPrefetch == 0 {
+			s.apply.Prefetch(len(records)-i, func(j int) []byte { return records[i+j].Effects })
+		}
 		if r.Position != s.position+1 {
 			return fmt.Errorf("%w: got record %d after record %d, but positions must be consecutive",
 				replicate.ErrGap, r.Position, s.position)

@@ -99,8 +99,8 @@ func (w *Writer) AppendShared(dst, effects []byte) (commands []byte, gaps []Gap,
 	return commands, gaps, err
 }
 
-// Portable reports whether effects consists of frequent effects that need neither a module nor a version after Redis60.
-// It is much faster than Append, which must decide for all other effects.
+// Portable reports whether effects consists of frequent effects that need neither a module nor a version after
+// Redis60. It is much faster than Append, which must decide for all other effects.
 func (w *Writer) Portable(effects []byte) bool {
 	// The reader would retain a large record.
 	if len(effects) > largeRecord {
