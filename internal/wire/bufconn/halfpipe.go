@@ -19,7 +19,8 @@ type halfPipe struct {
 	change sync.Cond // broadcast when any field below changes
 	buf    []byte    // buf[head:] is unread
 	head   int
-	busy   bool // a write is in progress; other writes wait
+	lent   []byte // the unread rest of the write in progress, which follows buf; see lend
+	busy   bool   // a write is in progress; other writes wait
 	writer side
 	reader side
 }
@@ -97,30 +98,43 @@ func (l *halfPipe) write(p []byte) (int, error) {
 	defer l.endWrite()
 
 	h := l.handler
-	if h != nil && h.state == idle && len(p) <= min(maxInline, l.window) {
-		h.state = inline // before put, which would wake the connection's goroutine
-		l.put(p)
-		l.serveInline()
-	} else if n, err := l.putAll(p); err != nil {
-		return n, err
+	if h == nil || h.state != idle || len(p) > min(maxInline, l.window) {
+		return l.lend(p)
 	}
-	if h != nil {
-		l.awaitServer()
-	}
+	h.state = inline // before put, which would wake the connection's goroutine
+	l.put(p)
+	l.serveInline()
+	l.awaitServer()
 	return len(p), nil
 }
 
-// putAll buffers all of p, and waits for the reader as often as necessary. l.mu must be held.
-func (l *halfPipe) putAll(p []byte) (int, error) {
-	n := l.put(p)
-	for n < len(p) {
-		l.wait(&l.writer)
-		if err := l.writable(); err != nil {
-			return n, err
-		}
-		n += l.put(p[n:])
+// lend writes p. For as long as the writer has to wait anyway, the reader copies directly from p, so only the bytes
+// that are still unread after that are buffered. l.mu must be held.
+func (l *halfPipe) lend(p []byte) (n int, err error) {
+	l.lent = p
+	l.wake()
+	err = l.awaitWindow()
+	if err == nil && l.handler != nil {
+		l.awaitServer()
 	}
-	return n, nil
+
+	// The caller may reuse p after the call.
+	rest := l.lent
+	l.lent = nil
+	return len(p) - len(rest) + l.put(rest), err
+}
+
+// awaitWindow waits until the unread bytes fit within the window. l.mu must be held.
+func (l *halfPipe) awaitWindow() error {
+	for l.window > 0 && l.buffered() > l.window {
+		l.wait(&l.writer)
+
+		// A write that has been read completely has succeeded, even if the reader has closed since.
+		if err := l.writable(); err != nil && len(l.lent) > 0 {
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *halfPipe) endWrite() {
@@ -150,7 +164,8 @@ func (l *halfPipe) writable() error {
 	return nil
 }
 
-func (l *halfPipe) buffered() int { return len(l.buf) - l.head }
+// buffered returns the number of unread bytes. l.mu must be held.
+func (l *halfPipe) buffered() int { return len(l.buf) - l.head + len(l.lent) }
 
 // put buffers as much of p as fits within l.window, the limit on unread bytes, and returns the number of bytes
 // buffered. l.mu must be held.
@@ -174,10 +189,14 @@ func (l *halfPipe) put(p []byte) int {
 func (l *halfPipe) take(p []byte) int {
 	n := copy(p, l.buf[l.head:])
 	l.head += n
-	if l.buffered() == 0 {
+	if l.head == len(l.buf) {
 		l.buf = l.buf[:0]
 		l.head = 0
 		l.shrink()
+
+		direct := copy(p[n:], l.lent)
+		l.lent = l.lent[direct:]
+		n += direct
 	}
 	l.change.Broadcast()
 	return n

@@ -86,6 +86,43 @@ func TestServerWriteWaitsForWindow(t *testing.T) {
 	})
 }
 
+func TestBlockedWriteIsNotBuffered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := New(Options{Window: 4})
+		written := make(chan error)
+		sent := []byte("0123456789")
+		go func() {
+			_, err := server.Write(sent)
+			clear(sent)
+			written <- err
+		}()
+		synctest.Wait()
+
+		b := make([]byte, 7)
+		n, err := client.Read(b)
+		require.NoError(t, err)
+		require.Equal(t, "0123456", string(b[:n]), "a read from the writer's memory is not limited by the window")
+
+		require.NoError(t, <-written)
+		n, err = client.Read(b)
+		require.NoError(t, err)
+		require.Equal(t, "789", string(b[:n]), "the rest must be copied before Write returns")
+	})
+}
+
+func TestWriteSucceedsIfReadBeforeClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := New(Options{Window: 1})
+		go func() {
+			_, _ = io.ReadFull(client, make([]byte, 3))
+			_ = client.Close()
+		}()
+		n, err := server.Write([]byte("xyz"))
+		require.NoError(t, err)
+		require.Equal(t, 3, n)
+	})
+}
+
 // TestWritesAreNotMixed checks that a new write does not overtake a blocked write at the moment when buffer space
 // becomes free.
 func TestWritesAreNotMixed(t *testing.T) {
