@@ -184,11 +184,15 @@ func (b *object) setString(value []byte, owned, fresh bool) {
 		b.str = blobOf(value)
 		return
 	}
-	to := b.reusable(len(value), fresh)
-	if to == nil {
-		to = make([]byte, 0, len(value))
+	if to := b.reusable(len(value), fresh); to != nil {
+		b.str = blobOf(append(to, value...))
+		return
 	}
-	b.str = blobOf(append(to, value...))
+
+	// In this form, the compiler does not clear the new buffer.
+	to := make([]byte, len(value))
+	copy(to, value)
+	b.str = blobOf(to)
 }
 
 // reusable returns b's string buffer, truncated to length 0, if it can be reused for a new value of n bytes. It
