@@ -69,7 +69,7 @@ type Visitor interface {
 	// Key begins a key. Its elements follow before the next key of the same part.
 	Key(Item) error
 	// Element receives one element of the current key, in the format of Entry.Each. List elements arrive in order.
-	// A string longer than 64 KiB arrives in order, in pieces of that size.
+	// A string longer than 192 KiB arrives in order, in pieces of that size.
 	Element(parts ...[]byte) error
 }
 
@@ -455,7 +455,7 @@ func (sp *space) prepareWrite(k Key, e *Entry) bool {
 
 // Export encodes one part (a disjoint subset of the keys) of the snapshot as chunks of effects, which
 // [Recovery.Load] can load into another engine (see effect.Chunks). It calls emit with each chunk and the number of
-// keys that begin in it. A string longer than 64 KiB is split into pages of that size. Part 0 begins with the
+// keys that begin in it. A string longer than 192 KiB is split into pieces of that size. Part 0 begins with the
 // replication ID and offset and the function libraries.
 //
 // No lock is held during emit. A chunk is valid only during the call, unless emit returns ErrChunkRetained. Any

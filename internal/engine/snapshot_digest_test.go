@@ -129,7 +129,7 @@ func TestDigestDetectsEveryChange(t *testing.T) {
 	text := func(k Key, v string, at int64) func(tx *Tx) error {
 		return func(tx *Tx) error { return tx.PutString(k, []byte(v), at) }
 	}
-	long := string(make([]byte, 3*stringPage))
+	long := string(make([]byte, 3*stringPiece))
 	seen := map[Digest]int{}
 	for i, f := range []func(tx *Tx) error{
 		text(key("k"), "v", 0), text(key("k").In(1), "v", 0), text(key("kv"), "", 0), text(key(""), "kv", 0), text(key("k"), "v", 1<<45),

@@ -141,12 +141,12 @@ func TestExportChunksLargeCollections(t *testing.T) {
 	}
 }
 
-// TestExportSplitsLongStrings covers lengths around the packing limit and the page size, and one of many pages.
+// TestExportSplitsLongStrings covers lengths around the packing limit and the piece size, and one of many pieces.
 func TestExportSplitsLongStrings(t *testing.T) {
 	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 2})
 	r := rand.New(rand.NewPCG(1, 42))
-	for _, n := range []int{0, 1, maxPackedValue, maxPackedValue + 1, stringPage - 1, stringPage, stringPage + 1, 2 * stringPage, 1<<20 + 5} {
+	for _, n := range []int{0, 1, maxPackedValue, maxPackedValue + 1, stringPage + 1, stringPiece - 1, stringPiece, stringPiece + 1, 2 * stringPiece, 1<<20 + 5} {
 		b := make([]byte, n)
 		for i := range b {
 			b[i] = byte(r.Uint32())
@@ -159,7 +159,7 @@ func TestExportSplitsLongStrings(t *testing.T) {
 	}
 	parts := exported(t, e)
 	for _, chunk := range slices.Concat(parts...) {
-		require.Less(t, len(chunk), effect.ChunkTarget+100)
+		require.Less(t, len(chunk), stringPiece+100)
 	}
 	f := loaded(t, Options{}, parts)
 	require.Equal(t, e.forms(), f.forms())

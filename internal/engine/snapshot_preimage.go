@@ -149,7 +149,7 @@ func (img *preimage) moveTo(s *stripe, obj *object) {
 	img.home.Store(s)
 }
 
-// stringReader reads a long string for a snapshot, one page at a time.
+// stringReader reads a long string for a snapshot, in pieces of a few pages.
 type stringReader struct {
 	str   blob
 	at    int            // the next page to read
@@ -157,13 +157,18 @@ type stringReader struct {
 	piece []byte
 }
 
-// stringPage is the number of bytes of a string that are read per lock acquisition.
-const stringPage = 64 << 10
+const (
+	// stringPage is the unit in which a write saves the old contents of a string.
+	stringPage = 64 << 10
+	// stringPiece is the number of bytes that are read per lock acquisition. Each piece becomes a chunk of the snapshot,
+	// which has a fixed cost, so it is as many pages as fit into a buffer of effect.MaxReuse bytes with a header.
+	stringPiece = 3 * stringPage
+)
 
-// page returns a copy of page i of the string, in a buffer from bufpool.
-func (r *stringReader) page(i int) []byte {
-	b := r.str.bytes()
-	b = b[i*stringPage : min((i+1)*stringPage, len(b))]
+// clone returns a copy of up to n bytes from the start of page i, in a buffer from bufpool.
+func (r *stringReader) clone(i, n int) []byte {
+	b := r.str.bytes()[i*stringPage:]
+	b = b[:min(n, len(b))]
 	return append(bufpool.Get(len(b)), b...)
 }
 
@@ -183,19 +188,22 @@ func (r *stringReader) savePages(str blob, from, n int) {
 			if r.saved == nil {
 				r.saved = map[int][]byte{}
 			}
-			r.saved[i] = r.page(i)
+			r.saved[i] = r.clone(i, stringPage)
 		}
 	}
 }
 
 func (r *stringReader) Read(int) (more bool) {
-	r.piece = r.saved[r.at]
-	if r.piece == nil {
-		// The page is copied, because the visitor uses it without the lock and writers no longer save it.
-		r.piece = r.page(r.at)
+	// The piece is copied, because the visitor uses it without the lock and writers no longer save its pages.
+	r.piece = r.clone(r.at, stringPiece)
+	for offset := 0; offset < len(r.piece); offset += stringPage {
+		if page := r.saved[r.at]; page != nil {
+			copy(r.piece[offset:], page)
+			bufpool.Put(page)
+			delete(r.saved, r.at)
+		}
+		r.at++
 	}
-	delete(r.saved, r.at)
-	r.at++
 	return r.at*stringPage < int(r.str.len)
 }
 

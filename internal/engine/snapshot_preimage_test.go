@@ -222,7 +222,7 @@ func TestSnapshotStepIsBounded(t *testing.T) {
 			was, before := all, len(p.preimages)
 			more, err = p.step(&all)
 			require.NoError(t, err)
-			require.LessOrEqual(t, all.bytes-was.bytes, stringPage)
+			require.LessOrEqual(t, all.bytes-was.bytes, stringPiece)
 			// A list block is small but holds many elements, and so does a batch of packed collections.
 			if all.kind != List && before > 0 {
 				require.LessOrEqual(t, all.elements-was.elements, max(batchEntries, small))
@@ -235,7 +235,7 @@ func TestSnapshotStepIsBounded(t *testing.T) {
 			require.LessOrEqual(t, len(p.preimages)-before, batchEntries)
 		}
 	}
-	require.Equal(t, 4*20_000+4*400*small+10_000+10<<20/stringPage, all.elements)
+	require.Equal(t, 4*20_000+4*400*small+10_000+(10<<20+stringPiece-1)/stringPiece, all.elements)
 }
 
 // tally is a visitor that counts elements and bytes.

@@ -10,7 +10,7 @@ import (
 
 const (
 	bufferSize = 512 << 10 // buffered bytes that trigger a write
-	bigSize    = 256 << 10 // bodies of at least this size bypass the buffer
+	bigSize    = 128 << 10 // bodies of at least this size bypass the buffer
 )
 
 // Sink concatenates pieces from many goroutines and writes them in large batches, using double buffering. The
