@@ -58,16 +58,29 @@ func (c *coder) appendUnsealed(dst []byte, r *persist.Record, durable int64) []b
 func (c *coder) appendHead(dst []byte, r *persist.Record, durable int64) []byte {
 	start := len(dst)
 	dst = slices.Grow(dst, maxHead)
-	b := dst[start : start+maxHead]
-	n := headSize + binary.PutUvarint(b[headSize:], uint64(r.Position-c.begin))
-	n += binary.PutUvarint(b[n:], uint64(r.Position-durable))
-	n += binary.PutVarint(b[n:], r.Clock-c.clock)
+	b := (*[maxHead]byte)(dst[start : start+maxHead])
+	elapsed := r.Clock - c.clock
+	n := putUvarint(b, headSize, uint64(r.Position-c.begin))
+	n = putUvarint(b, n, uint64(r.Position-durable))
+	n = putUvarint(b, n, uint64(elapsed<<1^elapsed>>63)) // as binary.PutVarint encodes it
 	length := uint32(n - headSize + len(r.Effects))
 	binary.LittleEndian.PutUint32(b[8:], length)
 	binary.LittleEndian.PutUint16(b[12:], check(length, c.salt))
 	c.last = r.Position
 	c.clock = r.Clock
 	return dst[:start+n]
+}
+
+// putUvarint writes v to b[at:] as a varint, and returns the offset that follows it. It takes half the instructions of
+// binary.PutUvarint with a subslice.
+func putUvarint(b *[maxHead]byte, at int, v uint64) int {
+	for v >= 0x80 {
+		b[at] = byte(v) | 0x80
+		v >>= 7
+		at++
+	}
+	b[at] = byte(v)
+	return at + 1
 }
 
 // seal computes the checksums of the records in b. It is a separate pass because hashing bytes immediately after

@@ -72,13 +72,14 @@ func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
 // putTailEntry encodes r as a tail buffer entry into b, which must have exactly the entry's size, and returns the
 // entry's checksum. prevSum is the checksum of the previous entry, or 0 if unknown.
 func putTailEntry(b []byte, r *persist.Record, prevSum, salt uint64) (sum uint64) {
-	binary.LittleEndian.PutUint64(b, prevSum)
-	binary.LittleEndian.PutUint32(b[16:], uint32(len(r.Effects)))
-	binary.LittleEndian.PutUint64(b[20:], uint64(r.Position))
-	binary.LittleEndian.PutUint64(b[28:], uint64(r.Clock))
+	head := (*[tailEntryHeaderSize]byte)(b) // one bounds check for all fields
+	binary.LittleEndian.PutUint64(head[:], prevSum)
+	binary.LittleEndian.PutUint32(head[16:], uint32(len(r.Effects)))
+	binary.LittleEndian.PutUint64(head[20:], uint64(r.Position))
+	binary.LittleEndian.PutUint64(head[28:], uint64(r.Clock))
 	copy(b[tailEntryHeaderSize:], r.Effects)
 	sum = xxhash.Sum64(b[16:]) ^ salt
-	binary.LittleEndian.PutUint64(b[8:], sum)
+	binary.LittleEndian.PutUint64(head[8:], sum)
 	return sum
 }
 
