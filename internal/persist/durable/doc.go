@@ -25,8 +25,8 @@
 //
 // With EverySecond, every acknowledged write has been passed to the operating system, so only a machine failure can
 // lose it. A log with a Keep method copies the record into a memory-mapped tail (see package wal), and syncs
-// concurrently with its writes. Where Keep is not possible, the caller waits for a write, which concurrent callers
-// share. If a sync takes longer than half a second, writers block until it completes.
+// concurrently with its writes. Where Keep is not possible, and for a record of more than 64 KiB, the caller waits for
+// a write, which concurrent callers share. If a sync takes longer than half a second, writers block until it completes.
 //
 // Reads call AwaitCommit too, so that no caller sees a change that could still be lost. Each stripe records the
 // position of its last change, and a read waits only for the stripes that it locked.

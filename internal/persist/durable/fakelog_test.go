@@ -169,12 +169,16 @@ func newJournaled(t testing.TB, p Policy, room int) *journaled {
 
 // put writes a key as a handle does.
 func (e *journaled) put(ctx context.Context, name string) error {
+	return e.putValue(ctx, name, []byte("value"))
+}
+
+func (e *journaled) putValue(ctx context.Context, name string, value []byte) error {
 	if err := e.Admit(ctx); err != nil {
 		return err
 	}
 	k := engine.KeyOf([]byte(name))
 	tx := e.Begin(engine.Plan{Keys: []engine.Key{k}})
-	if err := tx.PutString(k, []byte("value"), 0); err != nil {
+	if err := tx.PutString(k, value, 0); err != nil {
 		return err
 	}
 	return e.AwaitCommit(ctx, tx.Commit())

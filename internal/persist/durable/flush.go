@@ -87,7 +87,7 @@ func (j *journal) flush(sync bool) {
 
 	// The I/O runs without j.mu, which every committing transaction needs while it holds its keys. The flush lock
 	// alone keeps the batches in order.
-	err := appendTo(log, history, b.logRecords(), segmentStarts)
+	err := appendTo(log, history, b.records, segmentStarts)
 	if err == nil && sync {
 		// A restart needs the snapshot and the earlier segments too. They are checked after the sync, so that no
 		// record is reported as durable if one of them was removed meanwhile.
@@ -128,7 +128,7 @@ func (j *journal) swap() batch {
 // finishFlush records the result of writing b, recycles b, and releases the flush lock. j.mu must be held.
 func (j *journal) finishFlush(b *batch, sync bool, err error) {
 	if n := len(b.records); n > 0 && err == nil {
-		j.setWritten(b.records[n-1].seq)
+		j.setWritten(b.records[n-1].Position)
 	}
 
 	// The sync also covers earlier batches that were only written, so durable advances even if b is empty.

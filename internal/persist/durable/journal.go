@@ -2,15 +2,12 @@ package durable
 
 import (
 	"container/list"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/base/clocks"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/wire/bufpool"
-	"github.com/residedb/reside/persist"
 )
 
 // Policy specifies when the log is synced to disk.
@@ -90,6 +87,7 @@ type journal struct {
 
 	syncScheduled  bool           // a timer will sync the log
 	writeScheduled bool           // a timer will flush the buffer
+	writeDue       bool           // that timer has fired, and waits for the flush lock
 	activeSyncs    sync.WaitGroup // running calls of syncConcurrently
 	missed         int64          // last record that was not copied to the memory-mapped tail
 
@@ -123,82 +121,6 @@ func newJournal(e *engine.Engine, maxBuffered int) *journal {
 	}
 }
 
-// A batch holds consecutive records. It copies their effects into one buffer, except those of large records.
-type batch struct {
-	size    int // total length of the effects
-	bytes   []byte
-	records []recordHeader
-	large   []largeRecord
-	list    []persist.Record // scratch space for logRecords
-}
-
-// A largeRecord holds effects that a batch has retained instead of copying them.
-type largeRecord struct {
-	index   int // in batch.records
-	effects []byte
-	shared  bool // a replication backlog may use the effects too
-}
-
-// A recordHeader describes one record in a batch.
-type recordHeader struct {
-	seq, clock int64
-	end        int // end offset of the record's effects
-}
-
-func (b *batch) add(r *engine.Record) {
-	effects := r.Effects
-	b.size += len(effects)
-	if r.Large() {
-		b.large = append(b.large, largeRecord{len(b.records), effects, r.Shared})
-		effects = nil
-	}
-
-	// Behind a slow sync a batch grows to many megabytes. append would grow it by a quarter at a time, and so copy it
-	// five times while the caller holds its keys.
-	if len(effects) > cap(b.bytes)-len(b.bytes) {
-		b.bytes = slices.Grow(b.bytes, max(len(b.bytes), len(effects)))
-	}
-	if len(b.records) == cap(b.records) {
-		b.records = slices.Grow(b.records, len(b.records))
-	}
-	b.bytes = append(b.bytes, effects...)
-	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
-}
-
-// logRecords returns the records in the form that persist.Log takes. They alias the batch's memory.
-func (b *batch) logRecords() []persist.Record {
-	from := 0
-	b.list = slices.Grow(b.list[:0], len(b.records))
-	for _, p := range b.records {
-		b.list = append(b.list, persist.Record{Position: p.seq, Clock: p.clock, Effects: b.bytes[from:p.end:p.end]})
-		from = p.end
-	}
-	for _, r := range b.large {
-		b.list[r.index].Effects = slices.Clip(r.effects)
-	}
-	return b.list
-}
-
-// maxRetainedBytes is the largest buffer that a cleared batch retains.
-const maxRetainedBytes = 4 << 20
-
-func (b *batch) clear() {
-	for _, r := range b.large {
-		if !r.shared {
-			bufpool.Discard(r.effects)
-		}
-	}
-	if cap(b.bytes) > maxRetainedBytes || len(b.records) > maxRetainedBytes/64 {
-		*b = batch{}
-		return
-	}
-
-	// The list would keep the old array alive after bytes has grown.
-	clear(b.list)
-	clear(b.large)
-	*b = batch{bytes: b.bytes[:0], records: b.records[:0], large: b.large[:0], list: b.list[:0]}
-}
-
 // lockSpins is the number of times that Lock tries the mutex before it sleeps. It covers about a microsecond.
 const lockSpins = 1000
 
@@ -217,10 +139,10 @@ func (j *journal) Lock() {
 func (j *journal) Unlock() { j.mu.Unlock() }
 
 // Now returns the timestamp for the next record, in Unix milliseconds. Records that are flushed together share one
-// clock reading, which is normally at most writeDelay old. Behind a slow write, or while the log is not running,
-// records may be buffered for minutes, so each gets its own reading.
+// clock reading until the timer of that flush fires, so it is normally at most writeDelay old. Behind a slow write, or
+// while the log is not running, records may be buffered for minutes, so each gets its own reading.
 func (j *journal) Now() int64 {
-	if len(j.buffer.records) == 0 || j.busy || j.state != running {
+	if len(j.buffer.records) == 0 || !j.writeScheduled || j.writeDue || j.state != running {
 		j.now = j.clock.Now().UnixMilli()
 	}
 	return j.now
@@ -273,14 +195,7 @@ func (j *journal) Record(r engine.Record) {
 func (j *journal) schedule() {
 	if !j.writeScheduled {
 		j.writeScheduled = true
-		j.after(writeDelay, func() {
-			j.flushIf(func() bool {
-				// The flag is cleared before the buffer is swapped. Otherwise a record that is added during the write
-				// would get no timer, and could stay in the buffer indefinitely.
-				j.writeScheduled = false
-				return len(j.buffer.records) > 0
-			}, false)
-		})
+		j.after(writeDelay, j.scheduledFlush)
 	}
 
 	if !j.syncScheduled && Policy(j.policy.Load()) == EverySecond {
@@ -294,6 +209,22 @@ func (j *journal) schedule() {
 		j.acquireLocked()
 		go j.eng.Contained(logTask, func() { j.flush(false) })()
 	}
+}
+
+// scheduledFlush writes the buffer when writeDelay has elapsed.
+func (j *journal) scheduledFlush() {
+	// The flush lock may not be free for a long time; see Now.
+	j.mu.Lock()
+	j.writeDue = true
+	j.mu.Unlock()
+
+	j.flushIf(func() bool {
+		// The flag is cleared before the buffer is swapped. Otherwise a record that is added during the write would get
+		// no timer, and could stay in the buffer indefinitely.
+		j.writeScheduled = false
+		j.writeDue = false
+		return j.hasPending()
+	}, false)
 }
 
 // after calls f after the delay d, unless disableTimers has been called by then. j.mu must be held.

@@ -116,7 +116,7 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 		err = j.log.Begin(j.history, position) // the log has abandoned the lost segment
 	}
 	if err == nil {
-		err = appendIfAny(j.log, b.logRecords())
+		err = appendIfAny(j.log, b.records)
 	}
 	if err == nil {
 		err = j.log.Sync()

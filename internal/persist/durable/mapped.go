@@ -31,9 +31,14 @@ func (j *journal) setLog(log persist.Log, history string) {
 // before Record has returned.
 const allRecords = math.MaxInt64
 
-// keep copies r into the log's memory-mapped tail, where it survives a process crash, if the policy is EverySecond
-// and the log has such a tail. It reports whether it did. j.mu must be held.
+// keep copies r into the log's memory-mapped tail, where it survives a process crash, if the policy is EverySecond,
+// the log has such a tail and r is not large. It reports whether it did. j.mu must be held.
 func (j *journal) keep(r *engine.Record) bool {
+	// Copying and checksumming a large record a second time would cost more than the system call that it postpones.
+	if r.Large() {
+		return false
+	}
+
 	// In the other states, repair may be replacing the tail concurrently.
 	if j.state != running || j.mapped == nil || Policy(j.policy.Load()) != EverySecond {
 		return false

@@ -225,3 +225,37 @@ func TestBackgroundSyncErrorRejectsWrites(t *testing.T) {
 		require.Equal(t, []int64{1, 2}, q.kept)
 	})
 }
+
+func TestLargeRecordBypassesTailBuffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, q := newTailJournaled(t)
+		require.NoError(t, e.put(t.Context(), "k"))
+		require.NoError(t, e.putValue(t.Context(), "k", make([]byte, 64<<10)))
+		require.True(t, q.wrote(2), "a record that is not in the tail buffer must be written before it is acknowledged")
+		require.NoError(t, e.put(t.Context(), "k"))
+		require.Equal(t, []int64{1, 3}, q.kept)
+	})
+}
+
+// TestClockOfRecordsBehindSlowWrite checks that records share a reading of the clock even while a write is in
+// progress, but not for longer than writeDelay.
+func TestClockOfRecordsBehindSlowWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, q := newTailJournaled(t)
+		g := newGate()
+		q.fails = g.hold("append")
+		began := time.Now().UnixMilli()
+		for _, pause := range []time.Duration{20, 5, 20, 1, 100, 0} {
+			require.NoError(t, e.put(t.Context(), "k"))
+			time.Sleep(pause * time.Millisecond)
+		}
+		close(g.open)
+		synctest.Wait()
+
+		var clocks []int64
+		for _, r := range q.segments[0].records {
+			clocks = append(clocks, r.Clock-began)
+		}
+		require.Equal(t, []int64{0, 20, 20, 45, 46, 146}, clocks)
+	})
+}
