@@ -39,10 +39,17 @@ func (b *batch) add(r *engine.Record) {
 		b.owned = append(b.owned, effects)
 	}
 
-	if len(b.records) == cap(b.records) {
-		b.records = slices.Grow(b.records, len(b.records)) // append would add only a quarter
+	n := len(b.records)
+	if n == cap(b.records) {
+		b.records = slices.Grow(b.records, n+1) // append would add only a quarter
 	}
-	b.records = append(b.records, persist.Record{Position: r.Seq, Clock: r.Clock, Effects: slices.Clip(effects)})
+	b.records = b.records[:n+1]
+
+	// A composite literal would be copied from the stack, which stalls until all earlier stores have reached the cache.
+	added := &b.records[n]
+	added.Position = r.Seq
+	added.Clock = r.Clock
+	added.Effects = slices.Clip(effects)
 	b.size += len(effects)
 }
 

@@ -169,17 +169,17 @@ func (j *journal) Record(r engine.Record) {
 		return
 	}
 
-	// A miss must be recorded before Record returns. Otherwise AwaitCommit would see allRecords, and acknowledge a
-	// write that a process crash can lose.
-	if kept := j.keep(&r); !kept {
-		j.miss(r.Seq)
-	}
-
 	// The transaction has made its change and holds its keys, so a full buffer can neither reject nor delay it. Admit
 	// holds back the next writers instead.
 	j.buffer.add(&r)
 	if j.buffer.size >= j.maxBuffered {
 		j.blocked.Store(true)
+	}
+
+	// A miss must be recorded before Record returns. Otherwise AwaitCommit would see allRecords, and acknowledge a
+	// write that a process crash can lose.
+	if kept := j.keep(&r); !kept {
+		j.miss(r.Seq)
 	}
 
 	// While the log waits for a snapshot, the records stay buffered until repair writes them.

@@ -30,17 +30,11 @@ func (w *writer) write(records []persist.Record) error {
 	// Each record states the durable position. The more recent it is, the more corruption recovery can tell from a
 	// torn tail.
 	w.updateDurable()
-	isLarge := func() bool { return len(records[0].Effects) >= maxWriteBytes }
 	for len(records) > 0 {
-		start := len(w.buf)
-		for len(records) > 0 && len(w.buf) < maxWriteBytes && !isLarge() {
-			w.buf = w.appendUnsealed(w.buf, &records[0], w.durable)
-			records = records[1:]
-		}
-		w.seal(w.buf[start:])
+		records = records[w.fill(records):]
 
 		var err error
-		if len(records) > 0 && isLarge() {
+		if len(records) > 0 && isLarge(&records[0]) {
 			err = w.flushWith(&records[0])
 			records = records[1:]
 		} else {
@@ -51,6 +45,21 @@ func (w *writer) write(records []persist.Record) error {
 		}
 	}
 	return nil
+}
+
+// isLarge reports whether the effects of r are written without being buffered.
+func isLarge(r *persist.Record) bool { return len(r.Effects) >= maxWriteBytes }
+
+// fill encodes records into the buffer until it is full or the next record is large, and returns their number.
+func (w *writer) fill(records []persist.Record) (n int) {
+	buf := w.buf
+	for n < len(records) && len(buf) < maxWriteBytes && !isLarge(&records[n]) {
+		buf = w.appendUnsealed(buf, &records[n], w.durable)
+		n++
+	}
+	w.seal(buf[len(w.buf):])
+	w.buf = buf
+	return n
 }
 
 // flushWith writes the buffered records and then r, without copying its effects.
@@ -66,7 +75,7 @@ func (w *writer) flushWith(r *persist.Record) error {
 
 // add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.
 func (w *writer) add(r persist.Record) error {
-	if len(r.Effects) >= maxWriteBytes {
+	if isLarge(&r) {
 		return w.flushWith(&r)
 	}
 	w.buf = w.append(w.buf, &r)
