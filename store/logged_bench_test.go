@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// BenchmarkLoggedSet measures Set with the default options of a directory, including the rewrites of the log. The values
-// cannot be compressed.
+// BenchmarkLoggedSet measures Set with the default options of a directory, including the rewrites of the log. The
+// values cannot be compressed.
 func BenchmarkLoggedSet(b *testing.B) {
 	for _, size := range []int{16, 4 << 10, 64 << 10, 1 << 20} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {

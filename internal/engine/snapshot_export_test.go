@@ -146,7 +146,11 @@ func TestExportSplitsLongStrings(t *testing.T) {
 	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 2})
 	r := rand.New(rand.NewPCG(1, 42))
-	for _, n := range []int{0, 1, maxPackedValue, maxPackedValue + 1, stringPage + 1, stringPiece - 1, stringPiece, stringPiece + 1, 2 * stringPiece, 1<<20 + 5} {
+	lengths := []int{
+		0, 1, maxPackedValue, maxPackedValue + 1, stringPage + 1,
+		stringPiece - 1, stringPiece, stringPiece + 1, 2 * stringPiece, 1<<20 + 5,
+	}
+	for _, n := range lengths {
 		b := make([]byte, n)
 		for i := range b {
 			b[i] = byte(r.Uint32())

@@ -114,8 +114,14 @@ func TestWriteSucceedsIfReadBeforeClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := New(Options{Window: 1})
 		go func() {
-			_, _ = io.ReadFull(client, make([]byte, 3))
-			_ = client.Close()
+			time.Sleep(time.Second)
+
+			// The lock keeps the writer from running between the read and the close.
+			l := client.in
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.take(make([]byte, 3))
+			l.close(&l.reader)
 		}()
 		n, err := server.Write([]byte("xyz"))
 		require.NoError(t, err)
