@@ -13,6 +13,7 @@ import (
 // and again while the caller holds its keys.
 type batch struct {
 	records []persist.Record
+	last    int64    // the position of the last record; a log may overwrite the records that it is given
 	size    int      // total length of the effects
 	block   []byte   // receives the next effects
 	full    [][]byte // the earlier blocks
@@ -50,6 +51,7 @@ func (b *batch) add(r *engine.Record) {
 	added.Position = r.Seq
 	added.Clock = r.Clock
 	added.Effects = slices.Clip(effects)
+	b.last = r.Seq
 	b.size += len(effects)
 }
 

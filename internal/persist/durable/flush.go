@@ -127,8 +127,8 @@ func (j *journal) swap() batch {
 
 // finishFlush records the result of writing b, recycles b, and releases the flush lock. j.mu must be held.
 func (j *journal) finishFlush(b *batch, sync bool, err error) {
-	if n := len(b.records); n > 0 && err == nil {
-		j.setWritten(b.records[n-1].Position)
+	if len(b.records) > 0 && err == nil {
+		j.setWritten(b.last)
 	}
 
 	// The sync also covers earlier batches that were only written, so durable advances even if b is empty.
