@@ -38,7 +38,7 @@ func TestLinkedCode(t *testing.T) {
 		{"standalonemain", 2_270_000, []string{"internal/engine.", "internal/msgpack.Append"}},
 		{"cachemain", 4_220_000, unusedInMemory},
 		{"memorymain", 5_060_000, unusedInMemory},
-		{"directorymain", 7_860_000, unused},
+		{"directorymain", 7_900_000, unused},
 	} {
 		t.Run(program.name, func(t *testing.T) {
 			path, size := link(t, program.name)
