@@ -15,7 +15,7 @@ import (
 // A workingCopy presents a packed collection as an object for the duration of one command, without allocating. The
 // object is not linked into a database.
 type workingCopy struct {
-	object // must be first; see WriteGuard.workingCopy
+	object // must be first; see WriteGuard.workingCopy and ReadGuard.freeCopy
 
 	origin *Entry       // the packed entry, or nil if a fast write is creating the key
 	db     int          // the database of a fast write

@@ -2,16 +2,16 @@ package engine
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
 // ReadGuard holds a stripe's lock, shared or exclusive, while the caller reads a value without a Tx. Release
-// unlocks it.
+// unlocks it. It has only four words, because the compiler copies a larger struct through memory.
 type ReadGuard struct {
 	stripe  *stripe
 	readers *bravo.Readers // nil if the lock is exclusive
-	copy    *workingCopy   // nil unless the key holds a packed collection
 	readAccess
 }
 
@@ -19,6 +19,15 @@ type ReadGuard struct {
 type readAccess struct {
 	entry  *Entry // nil if the key does not exist
 	second uint32 // the access time to record in entry, or 0 to record no access
+	isCopy bool   // entry belongs to the workingCopy of a packed collection
+}
+
+// freeCopy frees the working copy, and makes l refer to the packed entry. l.isCopy must be set.
+func (l *ReadGuard) freeCopy() {
+	w := (*workingCopy)(unsafe.Pointer(l.entry))
+	l.entry = w.origin
+	l.isCopy = false
+	w.free()
 }
 
 // Acquire is the fast path for reading a few elements of a collection. If ok is true, it has locked the key's stripe,
@@ -71,17 +80,17 @@ func (e *Engine) Acquire(
 			if k.Elems != nil {
 				k.Elems.IsChecked = true
 			}
-			return ReadGuard{s, readers, nil, readAccess{nil, second}}, nil, true
+			return ReadGuard{s, readers, readAccess{nil, second, false}}, nil, true
 		}
 	case kind == anyValue: // AcquireString checks the entry
-		return ReadGuard{s, readers, nil, readAccess{ent, second}}, nil, true
+		return ReadGuard{s, readers, readAccess{ent, second, false}}, nil, true
 	case ent.flags == entryFlags(kind):
 		// An object that is not in the expiry heap has neither a TTL nor field TTLs, so the clock need not be read.
 		if obj := ent.asObject(); obj.heapPos == 0 || e.readable(obj.dueAt()) {
 			if k.Elems != nil {
 				k.Elems.IsChecked = obj.isChecked(k.Elems.Type)
 			}
-			return ReadGuard{s, readers, nil, readAccess{ent, second}}, obj.coll, true
+			return ReadGuard{s, readers, readAccess{ent, second, false}}, obj.coll, true
 		}
 	case ent.flags&^expiryBit == entryFlags(kind)|packedBit && kind != String:
 		if at := ent.Deadline(); at == 0 || e.readable(at) {
@@ -89,7 +98,8 @@ func (e *Engine) Acquire(
 				k.Elems.IsChecked = false
 			}
 			w := newWorkingCopy(kind, ent.Bytes(), true)
-			return ReadGuard{s, readers, w, readAccess{ent, second}}, w.coll, true
+			w.origin = ent
+			return ReadGuard{s, readers, readAccess{&w.Entry, second, true}}, w.coll, true
 		}
 	}
 
@@ -128,8 +138,8 @@ func (l *ReadGuard) Cancel() {
 	if l.stripe == nil {
 		return
 	}
-	if l.copy != nil {
-		l.copy.free()
+	if l.isCopy {
+		l.freeCopy()
 	}
 	if l.readers != nil {
 		l.readers.RUnlock(&l.stripe.gate, 0, 0)
@@ -143,6 +153,9 @@ func (l *ReadGuard) Cancel() {
 // number of a commit that may not be durable yet, and the caller must wait for it with [Engine.AwaitCommit] before
 // it exposes the value that it read.
 func (l *ReadGuard) Release() (position int64) {
+	if l.isCopy {
+		l.freeCopy()
+	}
 	s := l.stripe
 	hits := int64(1)
 	var misses int64
@@ -151,9 +164,6 @@ func (l *ReadGuard) Release() (position int64) {
 		misses = 1
 	} else if l.second != 0 && l.second != l.entry.loadAccess() { // they are equal for a hot key under LRU
 		l.recordAccess()
-	}
-	if l.copy != nil {
-		l.copy.free()
 	}
 
 	// The lock guards s.seq. Clearing l.stripe keeps a deferred Cancel from unlocking a second time.
