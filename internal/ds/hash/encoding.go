@@ -40,8 +40,7 @@ func (h *Hash) grow() {
 // shrink converts the hash from a hash table to a packed sequence.
 func (h *Hash) shrink() {
 	h.Each(func(f, v []byte) bool {
-		h.small.PushBack(f)
-		h.small.PushBack(v)
+		h.small.PushPair(f, v)
 		return true
 	})
 	h.table = nil

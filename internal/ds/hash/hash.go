@@ -135,7 +135,7 @@ func (h *Hash) Fit(lim Limits, parts ...[]byte) {
 // fields and values, and longest is the length of the longest one.
 func (h *Hash) Expect(n, bytes, longest int, lim Limits) {
 	if h.table == nil && h.Len()+n <= lim.Packed && longest <= lim.MaxSize {
-		h.small.Expect(2*n, bytes, longest)
+		h.small.ExpectEntries(n, 2, bytes, longest)
 	}
 }
 
@@ -182,7 +182,7 @@ func (h *Hash) SetChecked() {
 func (h *Hash) Delete(field []byte) bool {
 	h.expiries.set(field, 0)
 	if h.table == nil {
-		at := h.small.Index(field, 2)
+		at, _ := h.small.Pair(field)
 		if at < 0 {
 			return false
 		}

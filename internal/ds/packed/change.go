@@ -45,15 +45,6 @@ func (s *Seq) PushBack(b []byte) {
 	s.Push(true, b)
 }
 
-// PushPair appends copies of a and b. If both are short, it reallocates at most once.
-func (s *Seq) PushPair(a, b []byte) {
-	if n := len(a) + 1 + len(b); n <= math.MaxUint8 && !s.wide && !s.CanPush(true, n) {
-		s.reserve(true, n) // n includes one byte for the second length
-	}
-	s.PushBack(a)
-	s.PushBack(b)
-}
-
 // PushFront adds a copy of b at the front.
 func (s *Seq) PushFront(b []byte) {
 	if !s.CanPush(false, len(b)) {
@@ -86,6 +77,9 @@ func (s *Seq) Move(from, to int) {
 		return
 	}
 	s.unshare()
+	if s.perTag != 0 {
+		s.moveTag(from, to)
+	}
 	mem := s.mem()
 	at := s.offset(from)
 	n := s.length(from)
@@ -135,6 +129,9 @@ func (s *Seq) Set(i int, b []byte) {
 
 // Delete removes n elements starting at index i.
 func (s *Seq) Delete(i, n int) {
+	if s.perTag != 0 {
+		s.deleteTags(i, n)
+	}
 	gone := s.sum(i, i+n)
 	left := s.Len() - n
 	switch i {
@@ -199,7 +196,7 @@ func (s *Seq) Shrink() {
 // reserve makes space for an element of n bytes at the back or the front. It keeps the buffer size if at least a
 // quarter would remain free, and otherwise grows it by an eighth, or more if necessary.
 func (s *Seq) reserve(back bool, n int) {
-	size := int(s.size)
+	size := int(s.size) - s.numTags()
 	if need := s.SizeWith(n); need > size/4*3 {
 		size = max(need, size+size/8)
 	}
@@ -213,14 +210,14 @@ func (s *Seq) Expect(n, bytes, longest int) {
 	if s.wide || longest > math.MaxUint8 {
 		width = 4
 	}
-	if size := s.Data() + bytes + (s.Len()+n)*width; size > int(s.size) {
+	if size := s.Data() + bytes + (s.Len()+n)*width; size > int(s.size)-s.numTags() {
 		s.Resize(true, size, longest)
 	}
 }
 
-// Resize moves the sequence to a new buffer of at least size bytes, which must be enough to hold it. The free space
-// goes at the back if back is true, and otherwise at the front. n is the expected length in bytes of each future
-// element. It determines how the free space is divided between element data and length fields.
+// Resize moves the sequence to a new buffer of at least size bytes besides its tags, which must be enough to hold it.
+// The free space goes at the back if back is true, and otherwise at the front. n is the expected length in bytes of
+// each future element. It determines how the free space is divided between element data and length fields.
 func (s *Seq) Resize(back bool, size, n int) {
 	if s.borrowed && size <= int(s.size) {
 		size = s.SizeWith(n) // the size of a Buffer is unrelated to that of the sequence
@@ -243,19 +240,23 @@ func (s *Seq) Resize(back bool, size, n int) {
 	s.tail = uint32(at) + s.tail
 }
 
-// copyFrom fills s with the elements of src, in a new buffer of size bytes, rounded up to Go's allocation size
-// class.
+// copyFrom fills s with the elements and tags of src. The new buffer has size bytes besides the tags, rounded up to
+// Go's allocation size class.
 func (s *Seq) copyFrom(src *Seq, size int) {
-	mem := append([]byte(nil), make([]byte, size)...)
+	tags := src.tags()
+	mem := append([]byte(nil), make([]byte, len(tags)+size)...)
 	s.first = unsafe.SliceData(mem)
 	s.size = uint32(cap(mem))
 	s.count = src.count
-	s.tail = uint32(src.Data())
+	s.perTag = src.perTag
+	s.head = uint32(len(tags))
+	s.tail = s.head + uint32(src.Data())
 	if src.size == 0 {
 		return
 	}
 	mem = s.mem()
-	copy(mem, src.mem()[src.head:src.tail])
+	copy(mem, tags)
+	copy(mem[s.head:], src.mem()[src.head:src.tail])
 	if s.wide == src.wide {
 		copy(mem[s.end(s.Len()):], src.mem()[src.end(src.Len()):src.end(0)])
 		return

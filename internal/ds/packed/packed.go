@@ -8,7 +8,7 @@
 // Elements are stored contiguously. Their lengths are stored in reverse order at the end of the buffer, as in a
 // slotted page. Each length takes one byte, or 4 bytes once any element is longer than 255 bytes. The overhead is
 // thus one byte per element, and a search reads the lengths from one or two cache lines and touches only elements
-// of the right length.
+// of the right length. A long sequence of keys also has a one-byte hash of each; see tags.go.
 //
 // Operations at both ends are O(1), because there can be free space on both sides of the elements and of the
 // lengths. An edit in the middle moves the bytes after it, and indexing sums the preceding lengths, eight at a
@@ -39,6 +39,8 @@ type Seq struct {
 
 	shared   bool // copy-on-write: a reader shares the buffer, which must not be modified
 	borrowed bool // the buffer belongs to a Buffer or a packed form; see Unpack
+
+	perTag uint8 // the number of elements of an entry, 1 or 2, if the entries have tags, and otherwise 0; see tags.go
 }
 
 func (s *Seq) mem() []byte { return unsafe.Slice(s.first, s.size) }
@@ -106,24 +108,36 @@ func (s *Seq) sum(i, j int) (n int) {
 	return sumBytes(s.mem()[s.end(j):s.end(i)])
 }
 
-// sumBytes returns the sum of the bytes of b. It adds 16 bytes at a time into the four 16-bit lanes of a uint64
-// (SWAR), and empties the lanes every 1024 bytes, before they can overflow.
+// sumBytes returns the sum of the bytes of b. It adds 8 bytes at a time into the four 16-bit lanes of a uint64 (SWAR).
 func sumBytes(b []byte) (n int) {
-	const odd = 0x00ff00ff00ff00ff
-	for len(b) >= 16 {
-		lanes := uint64(0)
-		for batch := b[:min(len(b), 1024)]; len(batch) >= 16; batch = batch[16:] {
-			x := binary.LittleEndian.Uint64(batch)
-			y := binary.LittleEndian.Uint64(batch[8:])
-			lanes += x&odd + x>>8&odd + y&odd + y>>8&odd
+	const (
+		lowBytes = 0x00ff00ff00ff00ff
+		batch    = 256 // the sum of so many bytes fits in a lane
+	)
+	for len(b) > batch {
+		n += sumBytes(b[:batch])
+		b = b[batch:]
+	}
+	if len(b) < 8 {
+		for _, c := range b {
+			n += int(c)
 		}
-		n += int(lanes&0xffff + lanes>>16&0xffff + lanes>>32&0xffff + lanes>>48)
-		b = b[min(len(b), 1024)&^15:]
+		return n
 	}
-	for _, c := range b {
-		n += int(c)
+
+	// The first word has only the 1 to 8 bytes that precede a multiple of 8. A loop over them would be mispredicted.
+	excess := -len(b) & 7
+	all := binary.LittleEndian.Uint64(b) << (8 * excess)
+	high := all >> 8 & lowBytes
+	for end := len(b); end > 8; end -= 8 {
+		word := binary.LittleEndian.Uint64(b[end-8 : end])
+		all += word
+		high += word >> 8 & lowBytes
 	}
-	return n
+
+	// Subtracting the high bytes also removes their carries. The multiplication adds all lanes into the highest.
+	lanes := all - high<<8 + high
+	return n + int(lanes*0x0001000100010001>>48)
 }
 
 // offset returns the buffer offset of element i. i may equal Len.
@@ -208,15 +222,14 @@ func (s *Seq) Find(b []byte, n int, forward bool, fn func(i int) bool) bool {
 	return true
 }
 
-// Index returns the index of the first element equal to b, or -1. If step is 1, it examines every element. If step
-// is 2, it examines only the even indexes, and Len must be even. O(n).
-func (s *Seq) Index(b []byte, step int) int {
-	if step == 2 {
-		i, _ := s.Pair(b)
-		return i
-	}
+// Index returns the index of the first element equal to b, or -1. O(n).
+func (s *Seq) Index(b []byte) int {
 	if s.wide || len(b) == 0 {
 		return s.indexAny(b, 1)
+	}
+	if s.perTag == 1 {
+		i, _ := s.findTagged(b)
+		return i
 	}
 	mem := s.mem()
 	at := int(s.head)
@@ -224,12 +237,18 @@ func (s *Seq) Index(b []byte, step int) int {
 	lens := s.lens()
 	for p := len(lens) - 1; p >= 0; p-- {
 		n := int(lens[p])
-		if n == len(b) && mem[at+n-1] == last && string(mem[at:at+n]) == string(b) {
+		if n == len(b) && mem[at+n-1] == last && mayEqual(mem[at:at+n], b) && string(mem[at:at+n]) == string(b) {
 			return len(lens) - 1 - p
 		}
 		at += n
 	}
 	return -1
+}
+
+// mayEqual reports false if a and b, which have the same length, are long and differ at the start. It saves a call for
+// each of many keys that end alike, as e-mail addresses do.
+func mayEqual(a, b []byte) bool {
+	return len(b) <= 16 || binary.LittleEndian.Uint64(a) == binary.LittleEndian.Uint64(b)
 }
 
 // Pair treats the sequence as key-value pairs. It returns the index of the key equal to b and the value that
@@ -243,13 +262,16 @@ func (s *Seq) Pair(b []byte) (i int, next []byte) {
 		}
 		return i, s.At(i + 1)
 	}
+	if s.perTag == 2 {
+		return s.findTagged(b)
+	}
 	mem := s.mem()
 	at := int(s.head)
 	last := b[len(b)-1]
 	lens := s.lens()
 	for p := len(lens) - 1; p > 0; p -= 2 {
 		n := int(lens[p])
-		if n == len(b) && mem[at+n-1] == last {
+		if n == len(b) && mem[at+n-1] == last && mayEqual(mem[at:at+n], b) {
 			if short.Equal(mem[at:at+n], b) { // joining the conditions with && makes the loop slower
 				end := at + n + int(lens[p-1])
 				return len(lens) - 1 - p, mem[at+n : end : end]

@@ -63,7 +63,7 @@ func checkSeq(t *testing.T, s *Seq, twin [][]byte, word []byte) {
 	}
 	require.Equal(t, data, s.Data())
 	is := func(b []byte) bool { return bytes.Equal(b, word) }
-	require.Equal(t, slices.IndexFunc(twin, is), s.Index(word, 1))
+	require.Equal(t, slices.IndexFunc(twin, is), s.Index(word))
 	checkSeqEach(t, s, twin)
 	if len(twin)%2 != 0 {
 		return
@@ -74,7 +74,6 @@ func checkSeq(t *testing.T, s *Seq, twin [][]byte, word []byte) {
 			even = i
 		}
 	}
-	require.Equal(t, even, s.Index(word, 2))
 	at, next := s.Pair(word)
 	require.Equal(t, even, at)
 	if at >= 0 {

@@ -68,7 +68,7 @@ func (s *Set) append(b []byte) {
 			s.insert(n)
 		}
 	case listpack:
-		s.small.PushBack(b)
+		s.small.PushKey(b, 0)
 	default:
 		s.big.Put(b, dict.Hash(b), nil)
 	}

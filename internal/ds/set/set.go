@@ -85,7 +85,7 @@ func (s *Set) Contains(b []byte) bool {
 		_, found := slices.BinarySearch(s.ints, n)
 		return found
 	case listpack:
-		return s.small.Index(b, 1) >= 0
+		return s.small.Index(b) >= 0
 	}
 	return s.big.Find(b, dict.Hash(b)).Found()
 }
@@ -97,7 +97,7 @@ func (s *Set) Expect(n, bytes, longest int, lim Limits) {
 	case s.form == intset && len(s.ints)+n <= lim.Intset:
 		s.ints = slices.Grow(s.ints, n)
 	case s.form == listpack && s.Len()+n <= lim.Packed && longest <= lim.MaxSize:
-		s.small.Expect(n, bytes, longest)
+		s.small.ExpectEntries(n, 1, bytes, longest)
 	}
 }
 
@@ -138,7 +138,7 @@ func (s *Set) insert(n int64) bool {
 }
 
 func (s *Set) addSmall(b []byte, lim Limits) bool {
-	if s.small.Index(b, 1) >= 0 {
+	if s.small.Index(b) >= 0 {
 		return false
 	}
 	if s.small.Len() >= lim.Packed || len(b) > lim.MaxSize {
@@ -160,7 +160,7 @@ func (s *Set) Remove(b []byte) bool {
 		s.ints = slices.Delete(s.ints, at, at+1)
 		return true
 	case listpack:
-		at := s.small.Index(b, 1)
+		at := s.small.Index(b)
 		if at < 0 {
 			return false
 		}

@@ -14,7 +14,7 @@ type small struct {
 }
 
 // find returns the index of member, or -1 if it does not exist.
-func (s *small) find(member []byte) int { return s.members.Index(member, 1) }
+func (s *small) find(member []byte) int { return s.members.Index(member) }
 
 func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if score == 0 {
@@ -28,10 +28,15 @@ func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if had && old == score {
 		return old, true
 	}
+	s.place(from, member, score)
+	return old, had
+}
 
+// place gives a new score to member, whose index is from, or adds it if from is -1. score must not be -0.
+func (s *small) place(from int, member []byte, score float64) {
 	// The rank must be found while the entries are still in order.
 	to := s.rank(searchKey{score: score, member: member}, false)
-	if !had {
+	if from < 0 {
 		from = len(s.scores)
 		s.push(Entry{score, member})
 	}
@@ -41,13 +46,12 @@ func (s *small) put(member []byte, score float64) (old float64, had bool) {
 		to-- // the rank counts the entry itself
 	}
 	s.members.Move(from, to)
-	return old, had
 }
 
 // push adds e after the last entry.
 func (s *small) push(e Entry) {
 	s.scores = append(s.scores, e.Score)
-	s.members.PushBack(e.Member)
+	s.members.PushKey(e.Member, packed.WordLen)
 }
 
 func (s *small) remove(member []byte) bool {

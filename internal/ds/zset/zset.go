@@ -122,6 +122,35 @@ func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had b
 	return z.small.put(member, score)
 }
 
+// Incr adds by to member's score, or adds member with the score by, and returns the result. It changes nothing, and
+// changed is false, if the result is NaN or the existing score. It has the complexity of Put.
+func (z *ZSet) Incr(member []byte, by float64, lim Limits) (score float64, changed bool) {
+	var old float64
+	var had bool
+	at := -1 // the index in the small encoding, which saves a second search
+	if z.Large() || len(member) > lim.MaxSize {
+		old, had = z.Score(member)
+	} else if at = z.small.find(member); at >= 0 {
+		old = z.small.scores[at]
+		had = true
+	}
+
+	score = by
+	if had {
+		score += old
+	}
+	unchanged := had && score == old
+	if unchanged || math.IsNaN(score) {
+		return score, false
+	}
+	if at >= 0 {
+		z.small.place(at, member, score) // a sum is -0 only if both terms are
+	} else {
+		z.Put(member, score, lim)
+	}
+	return score, true
+}
+
 // AppendSorted is a fast way to load a set in the lexicographic encoding. It adds list[0], list[stride],
 // list[2*stride] and so on with the score 0, as long as each is greater than all members. It returns the rest of list,
 // which is all of it for another encoding. O(1) per member.
@@ -137,7 +166,7 @@ func (z *ZSet) AppendSorted(list [][]byte, stride int) [][]byte {
 func (z *ZSet) Expect(n, bytes, longest int, lim Limits) {
 	if !z.Large() && z.Len()+n <= lim.Packed {
 		z.small.scores = slices.Grow(z.small.scores, n)
-		z.small.members.Expect(n, bytes, longest)
+		z.small.members.ExpectEntries(n, 1, bytes, longest)
 	}
 }
 

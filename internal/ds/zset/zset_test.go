@@ -39,6 +39,15 @@ func runModel(t *testing.T, program []byte) {
 	lim := []Limits{DefaultLimits(), {Packed: 5, MaxSize: 8}, {}}[p.Int(3)]
 	for p.More() {
 		switch op, member := p.Int(20), p.Word(); {
+		case op < 4:
+			by := scores[p.Int(len(scores))]
+			was, there := m[string(member)]
+			score, changed := z.Incr(member, by, lim)
+			require.Zero(t, cmp.Compare(was+by, score), "%v + %v must not be %v", was, by, score)
+			require.Equal(t, !there || (score != was && !math.IsNaN(score)), changed)
+			if changed {
+				m[string(member)] = score
+			}
 		case op < 12:
 			score := float64(p.Int(30))
 			if score == 29 {
