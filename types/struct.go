@@ -100,7 +100,7 @@ func readFields(
 	err = readAll(ctx, h, def, func(all [][]byte) error {
 		found = len(all) > 0
 		for i := 0; i+1 < len(all); i += 2 {
-			if layout.Has(all[i]) {
+			if layout.Find(all[i], i/2) != nil {
 				pairs.addAppended(append(pairs.buf, all[i]...), nil)
 				pairs.addAppended(append(pairs.buf, all[i+1]...), nil)
 			}

@@ -46,8 +46,17 @@ func newHashLayout(t reflect.Type) *HashLayout {
 	return l
 }
 
-// Has reports whether the struct has a field for the hash field with the given name.
-func (l *HashLayout) Has(name []byte) bool { return l.described.Find(name) != nil }
+// Find returns the struct's field for the hash field with the given name, or nil. It is fastest if the field has the
+// given position in the struct, as it does in a small hash that Encode has filled.
+func (l *HashLayout) Find(name []byte, position int) *HashField {
+	if position < len(l.fields) && l.fields[position].name == string(name) {
+		return &l.fields[position]
+	}
+	if f := l.described.Find(name); f != nil {
+		return &l.fields[f.ID]
+	}
+	return nil
+}
 
 // Field returns the field that has the given name in the hash. The error lists the valid names.
 func (l *HashLayout) Field(name string) (*HashField, error) {
@@ -125,7 +134,7 @@ func (u *HashUpdate) set(f *HashField, field reflect.Value) error {
 // not retain pairs. The error's message does not reveal the stored bytes.
 func (l *HashLayout) Decode(pairs [][]byte, v reflect.Value) error {
 	for i := 0; i < len(pairs); i += 2 {
-		f := &l.fields[l.described.Find(pairs[i]).ID]
+		f := l.Find(pairs[i], i/2)
 		field := v.Field(f.index)
 		if field.Kind() == reflect.Pointer {
 			field.Set(reflect.New(f.typ))
