@@ -122,20 +122,26 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 // reports whether the iteration should continue.
 func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, filter []byte, yield func(string, error) bool) bool {
 	for {
-		page, err := command.ValueKeys(ctx, at, command.Scan, nil, a)
+		var keys []string
+		var next uint64
+		err := command.DoKeys(ctx, at, command.Scan, nil, a, func(page command.Page) error {
+			if len(filter) > 0 {
+				page.Items = slices.DeleteFunc(page.Items, func(b []byte) bool { return !glob.Match(filter, b) })
+			}
+			keys = copyKeys(page.Items)
+			next = page.Cursor
+			return nil
+		})
 		if err != nil {
 			yield("", err)
 			return false
 		}
-		if len(filter) > 0 {
-			page.Items = slices.DeleteFunc(page.Items, func(b []byte) bool { return !glob.Match(filter, b) })
-		}
-		for _, key := range copyKeys(page.Items) {
+		for _, key := range keys {
 			if !yield(key, nil) {
 				return false
 			}
 		}
-		a.Cursor = page.Cursor
+		a.Cursor = next
 		if a.Cursor == 0 {
 			return true
 		}
