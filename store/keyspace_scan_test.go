@@ -91,3 +91,20 @@ func TestScanPrefixIsLiteral(t *testing.T) {
 		}))
 	}
 }
+
+func BenchmarkScanAllKeys(b *testing.B) {
+	ctx := b.Context()
+	s := store.New(store.Options{})
+	defer func() { require.NoError(b, s.Close()) }()
+	for i := range 100_000 {
+		require.NoError(b, types.NewString[string](s, "session:"+strconv.Itoa(i)).Set(ctx, "value"))
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		for _, err := range s.Scan(ctx, store.ScanOptions{}) {
+			if err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+}

@@ -70,7 +70,7 @@ func TestLookupsAcrossLayouts(t *testing.T) {
 	ctx := t.Context()
 	s := newStore(t)
 	r := testenv.Rand(t, 0)
-	names := make([]string, 560)
+	names := make([]string, 1000)
 	for i := range names {
 		names[i] = fmt.Sprintf("user%d@example.com", i)
 	}

@@ -48,6 +48,14 @@ type post struct {
 	Tags  []string
 }
 
+// A profile is stored as the fields of a hash.
+type profile struct {
+	Name   string `redis:"name"`
+	Email  string `redis:"email"`
+	Visits int    `redis:"visits"`
+	Admin  bool   `redis:"admin"`
+}
+
 func calls(s *store.Store) ([]call, error) {
 	ctx := context.Background()
 	byEmail := table.NewIndex("email", func(a account) string { return a.Email }).Unique()
@@ -66,6 +74,14 @@ func calls(s *store.Store) ([]call, error) {
 	feed := types.NewList[post](s, "feed")
 	tags := []string{"a", "b"}
 	if _, err := feed.PushBack(ctx, slices.Repeat([]post{{"title", tags}}, 10)...); err != nil {
+		return nil, err
+	}
+	profiles := types.NewStruct[profile](s, "profile")
+	if err := profiles.Set(ctx, profile{"Ada", "ada@example.com", 17, true}); err != nil {
+		return nil, err
+	}
+	mid, err := newMidSized(ctx, s)
+	if err != nil {
 		return nil, err
 	}
 	get := func(key string) error {
@@ -124,13 +140,33 @@ func calls(s *store.Store) ([]call, error) {
 			return err
 		}},
 		{"small list set", 6550, func(key string) error { return smallList(s, key).Set(ctx, 5, key) }},
-		{"small zset incr", 2950, func(key string) error {
+		{"small zset incr", 2650, func(key string) error {
 			_, err := smallZSet(s, key).Incr(ctx, "field5", 1)
+			return err
+		}},
+		{"mid-sized hash get", 1360, func(string) error {
+			_, _, err := mid.hash.Get(ctx, mid.nextMember())
+			return err
+		}},
+		{"mid-sized set contains", 1040, func(string) error {
+			_, err := mid.set.Contains(ctx, mid.nextMember())
+			return err
+		}},
+		{"mid-sized zset score", 1050, func(string) error {
+			_, _, err := mid.zset.Score(ctx, mid.nextMember())
+			return err
+		}},
+		{"mid-sized zset incr", 1730, func(string) error {
+			_, err := mid.zset.Incr(ctx, mid.nextMember(), float64(mid.next%50))
 			return err
 		}},
 		{"struct set", 2180, func(key string) error { return types.NewString[account](s, "struct").Set(ctx, account{key, 1}) }},
 		{"struct get", 2080, func(string) error {
 			_, _, err := types.NewString[account](s, "struct").Get(ctx)
+			return err
+		}},
+		{"struct in hash get", 6650, func(string) error {
+			_, _, err := profiles.Get(ctx)
 			return err
 		}},
 		{"struct add", 2430, func(key string) error {
@@ -197,6 +233,41 @@ func fillSmall(ctx context.Context, s *store.Store, key string) error {
 		}
 	}
 	return nil
+}
+
+// midSized has collections of 100 e-mail addresses, which have the same length and suffix. They are too long to be
+// packed, and too short for hash tables.
+type midSized struct {
+	hash    types.Hash[string, string]
+	set     types.Set[string]
+	zset    types.ZSet[string]
+	members []string
+	next    int
+}
+
+func newMidSized(ctx context.Context, s *store.Store) (*midSized, error) {
+	m := &midSized{
+		hash: types.NewHash[string, string](s, "mid-sized hash"),
+		set:  types.NewSet[string](s, "mid-sized set"),
+		zset: types.NewZSet[string](s, "mid-sized zset"),
+	}
+	for i := range 100 {
+		member := fmt.Sprintf("user%04d@example.com", i)
+		m.members = append(m.members, member)
+		_, hashErr := m.hash.Set(ctx, member, "sixteen bytes...")
+		_, setErr := m.set.Add(ctx, member)
+		_, zsetErr := m.zset.Add(ctx, member, float64(i))
+		if err := cmp.Or(hashErr, setErr, zsetErr); err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}
+
+// nextMember returns each member in turn.
+func (m *midSized) nextMember() string {
+	m.next++
+	return m.members[m.next%len(m.members)]
 }
 
 // runCall fills a store, and then makes the named call n times.
