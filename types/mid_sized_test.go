@@ -29,7 +29,9 @@ func trioKeys(name string) []string { return []string{name + ":hash", name + ":s
 func newTrio(db store.DB, name string) trio {
 	keys := trioKeys(name)
 	return trio{
-		types.NewHash[string, string](db, keys[0]), types.NewSet[string](db, keys[1]), types.NewZSet[string](db, keys[2]),
+		hash: types.NewHash[string, string](db, keys[0]),
+		set:  types.NewSet[string](db, keys[1]),
+		zset: types.NewZSet[string](db, keys[2]),
 	}
 }
 
