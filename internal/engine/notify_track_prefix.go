@@ -49,26 +49,27 @@ func (tx *Tx) broadcast(self *Tracker) {
 }
 
 // broadcastKeys returns the modified keys that match a broadcast prefix, sorted by name and without duplicates.
-func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
-	for _, t := range tx.modified {
-		if t.broadcast {
-			keys = append(keys, broadcastKey{name: t.id.key, by: t.by})
+func (tx *Tx) broadcastKeys() []broadcastKey {
+	// All sorts of pointers share their code, whereas a sort of structs would add kilobytes to every program.
+	var sorted []*touch
+	for i := range tx.modified {
+		if t := &tx.modified[i]; t.broadcast {
+			sorted = append(sorted, t)
 		}
 	}
-	slices.SortFunc(keys, func(a, b broadcastKey) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(sorted, func(a, b *touch) int { return strings.Compare(a.id.key, b.id.key) })
 
-	n := 0
-	for _, k := range keys {
-		switch {
-		case n == 0 || keys[n-1].name != k.name:
-			keys[n] = k
-			n++
-		case keys[n-1].by != k.by:
-			keys[n-1].writers = append(keys[n-1].writers, keys[n-1].by, k.by)
+	keys := make([]broadcastKey, 0, len(sorted))
+	for _, t := range sorted {
+		switch n := len(keys); {
+		case n == 0 || keys[n-1].name != t.id.key:
+			keys = append(keys, broadcastKey{name: t.id.key, by: t.by})
+		case keys[n-1].by != t.by:
+			keys[n-1].writers = append(keys[n-1].writers, keys[n-1].by, t.by)
 			keys[n-1].by = nil
 		}
 	}
-	return keys[:n]
+	return keys
 }
 
 // invalidatePrefix sends client-side caching invalidations to the broadcast trackers that are registered for prefix
