@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"unsafe"
 
+	"github.com/residedb/reside/internal/base/prefetch"
 	"github.com/residedb/reside/internal/ds/short"
 )
 
@@ -55,9 +57,14 @@ func (s *Seq) tags() []byte { return s.mem()[:s.numTags()] }
 func (s *Seq) findTagged(key []byte) (i int, next []byte) {
 	mem := s.mem()
 	lens := s.lens()
-	tag := tagOf(key)
 	shift := (s.perTag - 1) & 1
 	tags := mem[:len(lens)>>shift]
+
+	// The tags, the lengths and the key would be three cache misses in a row. The key's offset can be estimated from
+	// the average size of an entry, which has 8 fractional bits.
+	prefetch.Range(unsafe.SliceData(lens), len(lens))
+	average := uint64(s.Data()) << 8 / uint64(len(tags))
+	tag := tagOf(key)
 
 	// The lengths that precede the offset at are lens[known:]. Continuing from the previous candidate keeps the search
 	// O(n), however many tags are equal.
@@ -69,6 +76,7 @@ func (s *Seq) findTagged(key []byte) (i int, next []byte) {
 			return -1, nil
 		}
 		entry += skipped
+		prefetch.Range(&mem[uint64(s.head)+uint64(entry)*average>>8], 64)
 		i = entry << shift
 		rest := len(lens) - i
 		if int(lens[rest-1]) != len(key) {
