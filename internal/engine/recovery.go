@@ -126,8 +126,9 @@ type replay struct {
 	replInfo effect.ReplInfo
 	renamed  int64 // the last record that has replication IDs
 
+	plan      replayPlan
+	records   int       // the number that ReplayLog has received
 	workers   []*worker // nil unless ReplayLog is running, and the log is long
-	batchLen  int       // see replayPlan
 	collected int       // the sum of the workers' fields of this name
 }
 

@@ -61,16 +61,8 @@ func (r *Recovery) replayLog(plan replayPlan, read func(replay func(Record) erro
 		r.workers = nil
 	}()
 
-	records := 0
-	err := read(func(rec Record) error {
-		err := r.replayRecord(&rec)
-		records++
-		if records == plan.sequential && err == nil {
-			r.batchLen = plan.batchLen
-			r.createWorkers(min(plan.processors, maxWorkers, len(r.eng.stripes)))
-		}
-		return err
-	})
+	r.plan = plan
+	err := read(r.replayPlanned)
 
 	// The buffered effects precede whatever made read stop, so their error comes first.
 	if failed := r.completeBatches(); failed != nil {
@@ -78,6 +70,18 @@ func (r *Recovery) replayLog(plan replayPlan, read func(replay func(Record) erro
 	}
 	r.settleWorkers()
 	return err
+}
+
+// replayPlanned applies or queues rec, and creates the workers once the log has proved to be long.
+func (r *Recovery) replayPlanned(rec Record) error {
+	if err := r.replayRecord(&rec); err != nil {
+		return err
+	}
+	r.records++
+	if r.records == r.plan.sequential {
+		r.createWorkers(min(r.plan.processors, maxWorkers, len(r.eng.stripes)))
+	}
+	return nil
 }
 
 // A worker applies the effects on the keys of some stripes.
@@ -192,7 +196,7 @@ func (r *Recovery) dispatch(rec *Record, index int, ef *effect.Effect) error {
 
 	// A full batch is started only now, because queueOffset needs the record's last effect in a batch that is still
 	// being filled.
-	if len(w.filling.effects) == r.batchLen || w.filling.size() >= maxQueuedBytes {
+	if len(w.filling.effects) == r.plan.batchLen || w.filling.size() >= maxQueuedBytes {
 		if err := r.startBatch(w); err != nil {
 			return err
 		}

@@ -14,8 +14,8 @@ import (
 // labelKey is the runtime/pprof label that identifies a fake's goroutines. Goroutines that they start inherit it.
 const labelKey = "redistest"
 
-// labelOf returns a goroutine label value that is unique to s.
-func labelOf(s *Server) string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
+// label returns a goroutine label value that is unique to s.
+func (s *Server) label() string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
 
 // runLabeled calls f with the fake's pprof label set, and waits for it to return. Goroutines that f starts inherit
 // the label, which lets the leak check find them. f runs in a new goroutine, so that the caller's own labels are
@@ -24,7 +24,7 @@ func (s *Server) runLabeled(f func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(labelKey, s.label)))
+		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(labelKey, s.label())))
 		f()
 	}()
 	<-done
@@ -77,7 +77,7 @@ func eventually(cond func() bool) bool {
 func (s *Server) goroutines() string {
 	var all, own bytes.Buffer
 	_ = pprof.Lookup("goroutine").WriteTo(&all, 1)
-	mark := fmt.Appendf(nil, "%q:%q", labelKey, s.label)
+	mark := fmt.Appendf(nil, "%q:%q", labelKey, s.label())
 	for group := range bytes.SplitSeq(all.Bytes(), []byte("\n\n")) {
 		if bytes.Contains(group, mark) {
 			own.Write(append(group, '\n'))

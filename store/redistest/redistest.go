@@ -123,7 +123,6 @@ type Server struct {
 	store       *store.Store
 	resp        *resp.Server
 	server      *server.Server // the implementation of resp
-	label       string         // pprof label of the fake's goroutines
 	sharedStore bool           // the store belongs to another cluster node, which closes it
 	dialed      atomic.Int64
 	closed      atomic.Bool
@@ -244,7 +243,6 @@ func serve(t testing.TB, o Options, st *store.Store) *Server {
 		return s.server
 	}})
 	s.resp = resp.NewServer(st, options)
-	s.label = labelOf(s)
 	if c := s.Clock(); c != nil {
 		c.register(s)
 	}
