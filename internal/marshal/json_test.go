@@ -15,7 +15,7 @@ type unusualJSON struct {
 	Name    string
 	NAME    string
 	Count   int      `json:",string"`
-	Parts   []string `json:",string"`
+	Parts   []string `json:",string"` //nolint:staticcheck // version 1 ignores the option here
 	Created time.Time
 	Bytes   []byte
 	Pair    [2]int

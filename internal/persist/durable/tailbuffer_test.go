@@ -245,9 +245,9 @@ func TestClockOfRecordsBehindSlowWrite(t *testing.T) {
 		g := newGate()
 		q.fails = g.hold("append")
 		began := time.Now().UnixMilli()
-		for _, pause := range []time.Duration{20, 5, 20, 1, 100, 0} {
+		for _, pause := range []int{20, 5, 20, 1, 100, 0} {
 			require.NoError(t, e.put(t.Context(), "k"))
-			time.Sleep(pause * time.Millisecond)
+			time.Sleep(time.Duration(pause) * time.Millisecond)
 		}
 		close(g.open)
 		synctest.Wait()

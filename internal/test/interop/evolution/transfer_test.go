@@ -74,7 +74,7 @@ func decodeHash(pairs [][]byte, v reflect.Value) error {
 	}
 	var known [][]byte
 	for i := 0; i < len(pairs); i += 2 {
-		if l.Has(pairs[i]) {
+		if l.Find(pairs[i], 0) != nil {
 			known = append(known, pairs[i], pairs[i+1])
 		}
 	}
