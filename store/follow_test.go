@@ -65,6 +65,9 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 	var want, got string
 	rests := func() bool {
 		position := primary.Position()
+		if follower.Position() != position { // it could catch up after its digest has been computed
+			return false
+		}
 		want, got = digest(t, primary), digest(t, follower)
 		return follower.Position() == position && primary.Position() == position
 	}
