@@ -14,9 +14,6 @@ func (s *Store) Digest(ctx context.Context) (string, error) {
 	if err := runner.CheckRead(ctx, s.eng); err != nil {
 		return "", err
 	}
-
-	// Active expiration may be behind, as just after Open, and the digest would include the expired keys.
-	s.eng.ExpireDue()
 	d, err := s.eng.Digest(ctx)
 	return d.String(), err
 }
