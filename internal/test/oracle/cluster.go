@@ -57,7 +57,7 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	c := &Cluster{t: t, running: make([]*process, primaries*(1+replicasEach))}
 	var dirs []string
 	for i := range c.running {
-		port := strconv.Itoa(freeClusterPort(t))
+		port := strconv.Itoa(reserveClusterPort(t))
 		dir := t.TempDir()
 		dirs = append(dirs, dir)
 		c.Addrs = append(c.Addrs, "127.0.0.1:"+port)
@@ -89,24 +89,36 @@ func countShardIDs(dirs []string) int {
 	return len(ids)
 }
 
-// freeClusterPort returns a free port whose cluster bus port is also free. Both are below the ephemeral port range,
-// so they stay free while the node is down.
-func freeClusterPort(t testing.TB) int {
-	free := func(port int) bool {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err != nil {
-			return false
-		}
-		closeListener(l)
-		return true
-	}
+// reserveClusterPort returns a free port whose cluster bus port is also free. No other cluster gets it until the test
+// ends. Both ports are below the ephemeral port range, so they stay free while the node is down.
+func reserveClusterPort(t testing.TB) int {
 	for range 100 {
-		if port := 12000 + rand.IntN(busOffset); free(port) && free(port+busOffset) {
+		port := 12000 + rand.IntN(busOffset)
+
+		// A TCP port looks free to other tests until the node listens on it, and they would then configure the wrong
+		// server. The UDP port with the same number, which Redis does not use, serves as a lock between processes.
+		lock, err := net.ListenPacket("udp", "127.0.0.1:"+strconv.Itoa(port))
+		if err != nil {
+			continue
+		}
+		if isFree(port) && isFree(port+busOffset) {
+			t.Cleanup(func() { _ = lock.Close() })
 			return port
 		}
+		_ = lock.Close()
 	}
 	t.Fatal("oracle: no free port for a cluster node")
 	return 0
+}
+
+// isFree reports whether a server can listen on the given TCP port of the loopback interface.
+func isFree(port int) bool {
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+	if err != nil {
+		return false
+	}
+	closeListener(l)
+	return true
 }
 
 // join assigns slots and roles to the nodes. It introduces every pair with CLUSTER MEET, because gossip takes

@@ -16,3 +16,13 @@ func TestClusterRestartsKilledNode(t *testing.T) {
 	c.AwaitStable()
 	require.Equal(t, "1", c.do(1, "DBSIZE").Text)
 }
+
+// Without the reservation, 400 random choices among 10,000 ports would all differ in 1 of 3,000 runs.
+func TestClusterPortsAreNotShared(t *testing.T) {
+	reserved := map[int]bool{}
+	for range 400 {
+		port := reserveClusterPort(t)
+		require.False(t, reserved[port], "port %d must be returned only once", port)
+		reserved[port] = true
+	}
+}
