@@ -55,11 +55,27 @@ func (e *Engine) Digest(ctx context.Context) (Digest, error) {
 	return snap.Digest(ctx)
 }
 
+// LiveDigest is like [Engine.Digest], but omits the keys and fields that had expired at the instant of the snapshot.
+// It does not delete them.
+func LiveDigest(ctx context.Context, e *Engine) (Digest, error) {
+	// A later reading of the clock could omit a key whose TTL was extended after the snapshot.
+	var cutoff int64
+	snap, err := e.Snapshot(ctx, func(tx *Tx) { cutoff = tx.expiryCutoff() })
+	if err != nil {
+		return Digest{}, err
+	}
+	defer snap.Close()
+	return snap.digest(ctx, cutoff)
+}
+
 // Digest returns the digest of the snapshot's contents. It reads the whole snapshot.
-func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
+func (c *Snapshot) Digest(ctx context.Context) (Digest, error) { return c.digest(ctx, 0) }
+
+// digest returns the digest of the keys and fields that do not expire before cutoff, in Unix milliseconds.
+func (c *Snapshot) digest(ctx context.Context, cutoff int64) (sum Digest, err error) {
 	sums := make([]Digest, c.Parts())
 	err = c.EachPart(ctx, func(ctx context.Context, part int) error {
-		v := digester{}
+		v := digester{cutoff: cutoff}
 		if err := c.VisitPart(ctx, part, &v); err != nil {
 			return err
 		}
@@ -83,36 +99,48 @@ func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 
 // digester is a Visitor that sums the digests of keys.
 type digester struct {
+	cutoff   int64 // keys and fields that expire before this time are omitted
 	sum      Digest
 	key      hash.Hash // hash of the current key
 	elements Digest    // sum over the current key's elements, if they are unordered
+	count    uint64    // number of elements in that sum
+	kind     Kind
 	order    Order
 	batched  batchedType
-	begun    bool
+	begun    bool // false while the elements of an expired key arrive
 	element  hash.Hash
 	buf      []byte
 }
 
+func (d *digester) expired(deadline int64) bool { return deadline != 0 && deadline < d.cutoff }
+
 func (d *digester) Key(item Item) error {
 	// A Visitor gets no call at the end of a key, so the previous key is finished before its state is reset.
 	d.end()
+	if d.expired(item.Deadline) {
+		return nil
+	}
+
 	if d.key == nil {
 		d.key = sha256.New()
 		d.element = sha256.New()
 	}
 	d.key.Reset()
 	d.begun = true
+	d.kind = item.Kind
 	d.order = item.Kind.Order()
 	d.elements = Digest{}
+	d.count = 0
 
 	d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], uint64(item.DB))
 	d.buf = append(d.buf, byte(item.Kind))
 	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(item.Deadline))
 	d.buf = appendSized(d.buf, item.Key)
 
-	// The length of a batched value counts its batches, which can differ between equal values.
+	// The length of a batched value counts its batches, which can differ between equal values. That of a hash counts
+	// expired fields, so end adds the number of unordered elements instead.
 	d.batched = item.Kind.batchedType()
-	if d.batched == nil {
+	if d.batched == nil && d.order != AnyOrder {
 		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(item.Len))
 	}
 	_, err := d.key.Write(d.buf)
@@ -121,6 +149,8 @@ func (d *digester) Key(item Item) error {
 
 func (d *digester) Element(parts ...[]byte) error {
 	switch {
+	case !d.begun:
+		return nil
 	case d.batched != nil:
 		var err error
 		d.batched.expand(parts, func(parts ...[]byte) { err = errors.Join(err, d.write(d.key, parts)) })
@@ -133,6 +163,13 @@ func (d *digester) Element(parts ...[]byte) error {
 		return d.write(d.key, parts)
 	}
 
+	if d.kind == Hash {
+		deadline, _ := parseFieldDeadline(parts[2])
+		if d.expired(deadline) {
+			return nil
+		}
+	}
+
 	// Equal collections can yield their elements in different orders, so each is hashed alone and added.
 	d.element.Reset()
 	if err := d.write(d.element, parts); err != nil {
@@ -140,6 +177,7 @@ func (d *digester) Element(parts ...[]byte) error {
 	}
 	d.buf = d.element.Sum(d.buf[:0])
 	d.elements = d.elements.plus(Digest(d.buf))
+	d.count++
 	return nil
 }
 
@@ -166,6 +204,11 @@ func (d *digester) end() {
 	}
 	d.begun = false
 	if d.order == AnyOrder {
+		if d.count == 0 {
+			return // a hash expires with its last field
+		}
+		d.buf = binary.LittleEndian.AppendUint64(d.buf[:0], d.count)
+		d.key.Write(d.buf)
 		d.key.Write(d.elements[:])
 	}
 	d.buf = d.key.Sum(d.buf[:0])

@@ -36,7 +36,7 @@ func CheckCurrent(ctx context.Context, sources []string, databases int, load Loa
 		if _, err := runner.Run(ctx, e, runner.AllKeys, nil, resetStreamStatistics); err != nil {
 			return engine.Digest{}, err
 		}
-		return e.Digest(ctx)
+		return engine.LiveDigest(ctx, e)
 	}
 
 	first := sources[0]
