@@ -68,7 +68,7 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 		if follower.Position() != position { // it could catch up after its digest has been computed
 			return false
 		}
-		want, got = digest(t, primary), digest(t, follower)
+		want, got = storedDigest(t, primary), storedDigest(t, follower)
 		return follower.Position() == position && primary.Position() == position
 	}
 	require.NoError(t, bridge.Engine(follower).AwaitSynced(t.Context()))
@@ -78,6 +78,14 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 	if err := follower.Sync(t.Context()); !errors.Is(err, store.ErrNoBackend) {
 		require.NoError(t, err)
 	}
+}
+
+// storedDigest returns a digest of s that includes expired keys. Unlike Store.Digest, it changes only with the position,
+// and not as the clock advances.
+func storedDigest(t testing.TB, s *store.Store) string {
+	d, err := bridge.Engine(s).Digest(t.Context())
+	require.NoError(t, err)
+	return d.String()
 }
 
 func newFollower(t testing.TB, c store.Clock) *store.Store {
