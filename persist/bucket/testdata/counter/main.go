@@ -36,7 +36,8 @@ func main() {
 
 func run(ctx context.Context) error {
 	o := store.Options{Clock: clock{}}
-	o.Backup = store.Backup{To: bucket.Dir(*to), TakeOver: *takeOver}
+	// The release b35beeff does not embed Durability in Options.
+	o.Durability.Backup = store.Backup{To: bucket.Dir(*to), TakeOver: *takeOver}
 	s, err := store.Open(*dir, o)
 	if err != nil {
 		return err
