@@ -144,19 +144,19 @@ func calls(s *store.Store) ([]call, error) {
 			_, err := smallZSet(s, key).Incr(ctx, "field5", 1)
 			return err
 		}},
-		{"mid-sized hash get", 1510, func(string) error {
+		{"mid-sized hash get", 1300, func(string) error {
 			_, _, err := mid.hash.Get(ctx, mid.nextMember())
 			return err
 		}},
-		{"mid-sized set contains", 1140, func(string) error {
+		{"mid-sized set contains", 1030, func(string) error {
 			_, err := mid.set.Contains(ctx, mid.nextMember())
 			return err
 		}},
-		{"mid-sized zset score", 1150, func(string) error {
+		{"mid-sized zset score", 1030, func(string) error {
 			_, _, err := mid.zset.Score(ctx, mid.nextMember())
 			return err
 		}},
-		{"mid-sized zset incr", 1800, func(string) error {
+		{"mid-sized zset incr", 1720, func(string) error {
 			_, err := mid.zset.Incr(ctx, mid.nextMember(), float64(mid.next%50))
 			return err
 		}},

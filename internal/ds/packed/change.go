@@ -100,6 +100,9 @@ func (s *Seq) Move(from, to int) {
 	}
 	copy(mem[at:], moved)
 	s.setLength(to, n)
+	if s.perTag != 0 {
+		s.resample(min(from, to), max(from, to))
+	}
 }
 
 // Set replaces element i by a copy of b.
@@ -122,6 +125,9 @@ func (s *Seq) Set(i int, b []byte) {
 		copy(mem[at+len(b):max(tail, int(s.tail))], mem[at+old:s.tail])
 		s.tail = uint32(tail)
 		s.setLength(i, len(b))
+		if s.perTag != 0 {
+			s.resample(i, s.Len())
+		}
 	}
 	copy(s.mem()[at:], b)
 	s.Shrink()
@@ -149,6 +155,9 @@ func (s *Seq) Delete(i, n int) {
 		copy(mem[s.end(left):s.end(i)], mem[s.end(s.Len()):s.end(i+n)])
 	}
 	s.count = uint32(left)
+	if s.perTag != 0 {
+		s.resample(i, left)
+	}
 	s.resetIfEmpty()
 	s.Shrink()
 }
@@ -196,7 +205,7 @@ func (s *Seq) Shrink() {
 // reserve makes space for an element of n bytes at the back or the front. It keeps the buffer size if at least a
 // quarter would remain free, and otherwise grows it by an eighth, or more if necessary.
 func (s *Seq) reserve(back bool, n int) {
-	size := int(s.size) - s.numTags()
+	size := int(s.size) - s.indexLen()
 	if need := s.SizeWith(n); need > size/4*3 {
 		size = max(need, size+size/8)
 	}
@@ -210,12 +219,12 @@ func (s *Seq) Expect(n, bytes, longest int) {
 	if s.wide || longest > math.MaxUint8 {
 		width = 4
 	}
-	if size := s.Data() + bytes + (s.Len()+n)*width; size > int(s.size)-s.numTags() {
+	if size := s.Data() + bytes + (s.Len()+n)*width; size > int(s.size)-s.indexLen() {
 		s.Resize(true, size, longest)
 	}
 }
 
-// Resize moves the sequence to a new buffer of at least size bytes besides its tags, which must be enough to hold it.
+// Resize moves the sequence to a new buffer of at least size bytes besides its index, which must be enough to hold it.
 // The free space goes at the back if back is true, and otherwise at the front. n is the expected length in bytes of
 // each future element. It determines how the free space is divided between element data and length fields.
 func (s *Seq) Resize(back bool, size, n int) {
@@ -240,22 +249,22 @@ func (s *Seq) Resize(back bool, size, n int) {
 	s.tail = uint32(at) + s.tail
 }
 
-// copyFrom fills s with the elements and tags of src. The new buffer has size bytes besides the tags, rounded up to
+// copyFrom fills s with the elements and index of src. The new buffer has size bytes besides the index, rounded up to
 // Go's allocation size class.
 func (s *Seq) copyFrom(src *Seq, size int) {
-	tags := src.tags()
-	mem := append([]byte(nil), make([]byte, len(tags)+size)...)
+	index := src.mem()[:src.indexLen()]
+	mem := append([]byte(nil), make([]byte, len(index)+size)...)
 	s.first = unsafe.SliceData(mem)
 	s.size = uint32(cap(mem))
 	s.count = src.count
 	s.perTag = src.perTag
-	s.head = uint32(len(tags))
+	s.head = uint32(len(index))
 	s.tail = s.head + uint32(src.Data())
 	if src.size == 0 {
 		return
 	}
 	mem = s.mem()
-	copy(mem, tags)
+	copy(mem, index)
 	copy(mem[s.head:], src.mem()[src.head:src.tail])
 	if s.wide == src.wide {
 		copy(mem[s.end(s.Len()):], src.mem()[src.end(src.Len()):src.end(0)])

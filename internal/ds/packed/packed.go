@@ -8,7 +8,7 @@
 // Elements are stored contiguously. Their lengths are stored in reverse order at the end of the buffer, as in a
 // slotted page. Each length takes one byte, or 4 bytes once any element is longer than 255 bytes. The overhead is
 // thus one byte per element, and a search reads the lengths from one or two cache lines and touches only elements
-// of the right length. A long sequence of keys also has a one-byte hash of each; see tags.go.
+// of the right length. A long sequence of keys also has a one-byte hash of each, and some offsets; see tags.go.
 //
 // Operations at both ends are O(1), because there can be free space on both sides of the elements and of the
 // lengths. An edit in the middle moves the bytes after it, and indexing sums the preceding lengths, eight at a
@@ -110,10 +110,7 @@ func (s *Seq) sum(i, j int) (n int) {
 
 // sumBytes returns the sum of the bytes of b. It adds 8 bytes at a time into the four 16-bit lanes of a uint64 (SWAR).
 func sumBytes(b []byte) (n int) {
-	const (
-		lowBytes = 0x00ff00ff00ff00ff
-		batch    = 256 // the sum of so many bytes fits in a lane
-	)
+	const batch = 256 // the sum of so many bytes fits in a lane
 	for len(b) > batch {
 		n += sumBytes(b[:batch])
 		b = b[batch:]
@@ -134,14 +131,25 @@ func sumBytes(b []byte) (n int) {
 		all += word
 		high += word >> 8 & lowBytes
 	}
+	return n + sumLanes(all, high)
+}
 
+// lowBytes selects the low byte of each 16-bit lane of a word.
+const lowBytes = 0x00ff00ff00ff00ff
+
+// sumLanes returns the sum of the bytes of some words. all is the sum of the words, and high that of the high bytes in
+// each of their lanes.
+func sumLanes(all, high uint64) int {
 	// Subtracting the high bytes also removes their carries. The multiplication adds all lanes into the highest.
 	lanes := all - high<<8 + high
-	return n + int(lanes*0x0001000100010001>>48)
+	return int(lanes * 0x0001000100010001 >> 48)
 }
 
 // offset returns the buffer offset of element i. i may equal Len.
 func (s *Seq) offset(i int) int {
+	if s.hasSample(i) {
+		return s.sampledOffset(i)
+	}
 	if i <= s.Len()/2 {
 		return int(s.head) + s.sum(0, i)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/base/prefetch"
 	"github.com/residedb/reside/internal/ds/short"
@@ -14,12 +13,12 @@ import (
 // This file speeds up the search in a sequence of entries, each of which is a key, or a key and its value. A long
 // sequence stores a tag for each entry, which is one byte of the key's hash, in the free space before its elements:
 //
-//	[ tag tag tag . . a p p l e f i g k i w i . . . . . . . 4 3 5 ]
-//	                  head                   tail           lengths
+//	[ offsets tag tag tag . . a p p l e f i g k i w i . . . . . . . 4 3 5 ]
+//	  index                   head                   tail           lengths
 //
 // A search finds its candidates with one vector scan of the tags, and so compares about one key instead of half of
 // them. A packed form has no tags, so a sequence gets them only when its container is too long to be packed. Otherwise
-// each write would compute them all again.
+// each write would compute them all again. The tags and the offsets of offsets.go form the sequence's index.
 
 // minTagged is the number of entries below which comparing the keys costs no more than hashing one.
 const minTagged = 24
@@ -43,54 +42,46 @@ func tagOf(key []byte) byte {
 	return byte((h ^ binary.LittleEndian.Uint64(key)) * multiplier >> 56)
 }
 
-// numTags returns the number of tags, which is 0 or the number of entries.
-func (s *Seq) numTags() int {
+// indexLen returns the size of the index in bytes, which is 0 if the sequence has no tags.
+func (s *Seq) indexLen() int {
 	if s.perTag == 0 {
 		return 0
 	}
-	return s.Len() >> (s.perTag - 1)
+	return samplesLen + s.Len()>>(s.perTag-1)
 }
 
-func (s *Seq) tags() []byte { return s.mem()[:s.numTags()] }
+func (s *Seq) tags() []byte { return s.mem()[samplesLen:s.indexLen()] }
 
 // findTagged implements Index and Pair for a sequence that has tags and is not wide. next is nil if it has only keys.
 func (s *Seq) findTagged(key []byte) (i int, next []byte) {
 	mem := s.mem()
 	lens := s.lens()
 	shift := (s.perTag - 1) & 1
-	tags := mem[:len(lens)>>shift]
-
-	// The tags, the lengths and the key would be three cache misses in a row. The key's offset can be estimated from
-	// the average size of an entry, which has 8 fractional bits.
-	prefetch.Range(unsafe.SliceData(lens), len(lens))
-	average := uint64(s.Data()) << 8 / uint64(len(tags))
+	tags := mem[samplesLen : samplesLen+len(lens)>>shift]
 	tag := tagOf(key)
 
-	// The lengths that precede the offset at are lens[known:]. Continuing from the previous candidate keeps the search
-	// O(n), however many tags are equal.
+	// The element known is at the offset at. Continuing from the previous candidate keeps the search O(n), however many
+	// tags are equal.
 	at := int(s.head)
-	known := len(lens)
+	known := 0
 	for entry := 0; ; entry++ {
 		skipped := bytes.IndexByte(tags[entry:], tag)
 		if skipped < 0 {
 			return -1, nil
 		}
 		entry += skipped
-		prefetch.Range(&mem[uint64(s.head)+uint64(entry)*average>>8], 64)
 		i = entry << shift
 		rest := len(lens) - i
 		if int(lens[rest-1]) != len(key) {
 			continue
 		}
 
-		// Choosing the nearer end is an unpredictable branch, which costs as much as adding this many lengths.
-		const mispredicted = 128
-		if known-rest <= rest+mispredicted {
-			at += sumBytes(lens[rest:known])
+		if i < maxSampled {
+			at = s.sampledOffset(i)
 		} else {
-			at = int(s.tail) - sumBytes(lens[:rest])
+			at = s.offsetAfter(known, at, i)
 		}
-		known = rest
+		known = i
 		end := at + len(key)
 		if !short.Equal(mem[at:end], key) {
 			continue
@@ -103,10 +94,25 @@ func (s *Seq) findTagged(key []byte) (i int, next []byte) {
 	}
 }
 
+// offsetAfter returns the offset of element i of a sequence that is not wide. The earlier element known has the offset
+// at.
+func (s *Seq) offsetAfter(known, at, i int) int {
+	// The lengths and the element would be two cache misses in a row, but the average length gives an estimate.
+	estimate := uint64(s.head) + uint64(s.Data())*uint64(i)/uint64(s.count)
+	prefetch.Range(&s.mem()[estimate], 64)
+
+	lens := s.lens()
+	rest := len(lens) - i
+	if i-known <= rest {
+		return at + sumBytes(lens[rest:len(lens)-known])
+	}
+	return int(s.tail) - sumBytes(lens[:rest])
+}
+
 // ExpectEntries is like Expect for n calls of PushKey if step is 1, or of PushPair if step is 2.
 func (s *Seq) ExpectEntries(n, step, bytes, longest int) {
 	if entries := s.Len()/step + n; entries >= minTagged {
-		bytes += entries - s.numTags()
+		bytes += samplesLen + entries - s.indexLen()
 	}
 	s.Expect(n*step, bytes, longest)
 }
@@ -138,40 +144,46 @@ func (s *Seq) PushPair(key, value []byte) {
 func (s *Seq) tagLast(key []byte, step, extra int) {
 	entries := s.Len() >> (step - 1)
 	if s.perTag != 0 {
-		s.reserveTags(entries)
-		s.mem()[entries-1] = tagOf(key)
+		s.reserveIndex(entries)
+		s.mem()[samplesLen+entries-1] = tagOf(key)
+		if i := s.Len() - step; i%sampleInterval == 0 {
+			s.resample(i-1, i)
+		}
 		return
 	}
 	if s.PackedLen()+entries*extra <= MaxLen {
 		return
 	}
 
-	s.reserveTags(entries)
+	s.reserveIndex(entries)
 	s.perTag = uint8(step)
 	mem := s.mem()
+	clear(mem[:samplesLen])
+	s.resample(0, s.Len())
 	at := int(s.head)
 	for i := range s.Len() {
 		end := at + s.length(i)
 		if i&(step-1) == 0 {
-			mem[i>>(step-1)] = tagOf(mem[at:end])
+			mem[samplesLen+i>>(step-1)] = tagOf(mem[at:end])
 		}
 		at = end
 	}
 }
 
-// reserveTags makes space for n tags, by moving the elements toward their lengths.
-func (s *Seq) reserveTags(n int) {
+// reserveIndex makes space for the index of so many entries, by moving the elements toward their lengths.
+func (s *Seq) reserveIndex(entries int) {
+	n := samplesLen + entries
 	if n <= int(s.head) {
 		return
 	}
 	if s.end(s.Len())-s.Data() < n {
-		used := s.used() + n - s.numTags()
+		used := s.used() + n - s.indexLen()
 		s.Resize(true, used+used/8, 0)
 	}
 
 	// The tags get their share of the free space, so that the elements rarely move again before the buffer is full.
 	free := s.end(s.Len()) - s.Data() - n
-	head := n + free/(1+s.used()/n)
+	head := n + free/(1+s.used()/entries)
 	mem := s.mem()
 	copy(mem[head:], mem[s.head:s.tail])
 	s.tail = uint32(head + s.Data())

@@ -158,6 +158,23 @@ func TestSearchAmongEqualTags(t *testing.T) {
 	}
 }
 
+// The longest elements of a sequence that is not wide give the largest stored offsets.
+func TestSearchAmongLongestElements(t *testing.T) {
+	for step := 1; step <= 2; step++ {
+		m := &entryModel{step: step}
+		for i := range 300 {
+			element := fmt.Sprintf("%0255d", i)
+			m.push(element, element)
+		}
+		require.False(t, m.seq.wide)
+		m.check(t)
+
+		m.seq.Delete(0, step)
+		m.twin = m.twin[step:]
+		m.check(t)
+	}
+}
+
 func TestTagsOfSimilarKeysDiffer(t *testing.T) {
 	for _, format := range []string{
 		"%d", "%07d", "%08d", "id:%08x", "%d@example.com", "user%04d@example.com", "tenant:acme:user:%d:session:current",
