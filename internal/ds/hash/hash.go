@@ -135,7 +135,7 @@ func (h *Hash) Fit(lim Limits, parts ...[]byte) {
 // fields and values, and longest is the length of the longest one.
 func (h *Hash) Expect(n, bytes, longest int, lim Limits) {
 	if h.table == nil && h.Len()+n <= lim.Packed && longest <= lim.MaxSize {
-		h.small.ExpectEntries(n, 2, bytes, longest)
+		h.small.ExpectEntries(n, 2, bytes, longest, 0)
 	}
 }
 

@@ -109,9 +109,12 @@ func (s *Seq) offsetAfter(known, at, i int) int {
 	return int(s.tail) - sumBytes(lens[:rest])
 }
 
-// ExpectEntries is like Expect for n calls of PushKey if step is 1, or of PushPair if step is 2.
-func (s *Seq) ExpectEntries(n, step, bytes, longest int) {
-	if entries := s.Len()/step + n; entries >= minTagged {
+// ExpectEntries is like Expect for n calls of PushKey with extra if step is 1, or of PushPair if step is 2.
+func (s *Seq) ExpectEntries(n, step, bytes, longest, extra int) {
+	entries := s.Len()/step + n
+	packedLen := s.PackedLen() + bytes + n*step + entries*extra
+	getsTags := entries >= minTagged && packedLen > MaxLen
+	if s.perTag != 0 || getsTags {
 		bytes += samplesLen + entries - s.indexLen()
 	}
 	s.Expect(n*step, bytes, longest)

@@ -98,7 +98,7 @@ func runEntries(t *testing.T, program []byte) (transitions int) {
 		case op == 1:
 			dstest.Repack(p, &m.seq, MaxLen)
 		case op == 2:
-			m.seq.ExpectEntries(p.Int(40), m.step, p.Int(800), 20)
+			m.seq.ExpectEntries(p.Int(40), m.step, p.Int(800), 20, 0)
 		case op < 8 && entries > 0 && m.step == 2:
 			m.seq.Set(at+1, []byte(value))
 			m.twin[at+1] = value
@@ -190,7 +190,7 @@ func TestTagsOfSimilarKeysDiffer(t *testing.T) {
 func TestExpectEntriesIncludesTags(t *testing.T) {
 	for n := 100; n < 300; n++ {
 		var s Seq
-		s.ExpectEntries(n, 1, 20*n, 20)
+		s.ExpectEntries(n, 1, 20*n, 20, 0)
 		memory := s.first
 		for i := range n {
 			s.PushKey(fmt.Appendf(nil, "%020d", i), 0)

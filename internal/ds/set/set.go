@@ -97,7 +97,7 @@ func (s *Set) Expect(n, bytes, longest int, lim Limits) {
 	case s.form == intset && len(s.ints)+n <= lim.Intset:
 		s.ints = slices.Grow(s.ints, n)
 	case s.form == listpack && s.Len()+n <= lim.Packed && longest <= lim.MaxSize:
-		s.small.ExpectEntries(n, 1, bytes, longest)
+		s.small.ExpectEntries(n, 1, bytes, longest, 0)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/dict"
+	"github.com/residedb/reside/internal/ds/packed"
 )
 
 // Limits holds the thresholds above which a sorted set converts to the large encoding. A set does not convert back
@@ -166,7 +167,7 @@ func (z *ZSet) AppendSorted(list [][]byte, stride int) [][]byte {
 func (z *ZSet) Expect(n, bytes, longest int, lim Limits) {
 	if !z.Large() && z.Len()+n <= lim.Packed {
 		z.small.scores = slices.Grow(z.small.scores, n)
-		z.small.members.ExpectEntries(n, 1, bytes, longest)
+		z.small.members.ExpectEntries(n, 1, bytes, longest, packed.WordLen)
 	}
 }
 
